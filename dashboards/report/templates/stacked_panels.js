@@ -2,7 +2,7 @@
 // This runs after Plotly's script. It reads the `meta` that dashboards/figures/drawing/grid.py records.
 
 (() => {
-    const PHONE_WIDTH_PX = 700;
+    const PHONE = matchMedia("(width < 700px)");
     const PANEL_HEIGHT_MAX_PX = 200; // Panels of bars keep their height.
     const AXIS_PX = 52;
     const LINE_PX = 17;
@@ -11,10 +11,29 @@
 
     const keyOf = (axis) => axis.replace(/^[xy]/, "$&axis");
 
-    function stacked(traces, wide) {
-        if (innerWidth >= PHONE_WIDTH_PX || !wide?.meta?.is_stackable) {
-            return wide;
+    // The unstacked layout of each stackable figure. It is a copy, because Plotly changes what it draws.
+    const wideLayouts = new WeakMap();
+
+    function fitted(elementOrId, traces, layout) {
+        const figure = typeof elementOrId === "string" ? document.getElementById(elementOrId) : elementOrId;
+        if (!layout?.meta?.is_stackable) {
+            wideLayouts.delete(figure);
+            return layout;
         }
+        wideLayouts.set(figure, structuredClone(layout));
+        return PHONE.matches ? stacked(traces, layout) : layout;
+    }
+
+    // The reader has turned the phone, or resized the window.
+    PHONE.addEventListener("change", () => {
+        for (const figure of document.querySelectorAll(".js-plotly-plot")) {
+            const wide = wideLayouts.get(figure);
+            // Without `autosize`, Plotly would first draw the new layout at the old width.
+            if (wide) globalThis.Plotly.react(figure, figure.data, { ...wide, autosize: true });
+        }
+    });
+
+    function stacked(traces, wide) {
         const layout = structuredClone(wide);
         const { panels } = layout.meta;
         const annotations = layout.annotations ?? [];
@@ -68,7 +87,7 @@
         const draw = globalThis.Plotly[name];
         globalThis.Plotly[name] = (element, data, layout, ...rest) =>
             data?.layout
-                ? draw(element, { ...data, layout: stacked(data.data, data.layout) })
-                : draw(element, data, stacked(data, layout), ...rest);
+                ? draw(element, { ...data, layout: fitted(element, data.data, data.layout) })
+                : draw(element, data, fitted(element, data, layout), ...rest);
     }
 })();

@@ -12,9 +12,10 @@ from dashboards.app.result_index import ResultIndex
 from dashboards.figures.selection.choices import CARDS
 from dashboards.report.suite_report import render_folder
 from tests import released
-from tests.dashboards.app.browsing import Site
+from tests.dashboards.app.browsing import VIEWPORT, Site
 from tests.support.figure_faults import figure_faults
 from tests.support.page_content import graphs, texts, values
+from tests.support.polling import wait_until
 
 
 def test_the_figure_its_export_and_the_link_follow_a_switch(site: Site) -> None:
@@ -46,6 +47,32 @@ def test_a_report_has_the_same_cards_and_switches(
             cards.nth(index).get_by_text(position, exact=True).click()
             expect(cards.nth(index).locator(".xtitle")).to_contain_text(unit)
         assert figure_faults(page) == []
+
+
+@pytest.mark.sampled(every=2)
+@pytest.mark.parametrize("is_report", [False, True])
+def test_panels_are_stacked_only_while_the_window_is_narrow(
+    site: Site, root: Path, tmp_path: Path, *, is_report: bool
+) -> None:
+    page = site.page
+    if is_report:
+        (tmp_path / "report.html").write_text(render_folder(root / "before"), encoding="utf-8")
+        page.goto((tmp_path / "report.html").as_uri())
+    else:
+        site.open("/", folder="before")
+    figure = page.locator(".stackable .js-plotly-plot").nth(len(CARDS) - 1)
+    expect(figure.locator(".xtitle")).to_be_attached()
+    drawing = figure.locator(".main-svg").first
+    wide_px = drawing.bounding_box()["height"]
+
+    page.set_viewport_size({"width": 390, "height": 844})
+    wait_until(lambda: drawing.bounding_box()["width"] < 390)
+    assert figure.evaluate("figure => figure.layout.xaxis.domain") == [0, 1]
+    assert figure.bounding_box()["height"] >= drawing.bounding_box()["height"] > wide_px
+
+    page.set_viewport_size(VIEWPORT)
+    wait_until(lambda: drawing.bounding_box()["width"] > 390)
+    assert drawing.bounding_box()["height"] == wide_px
 
 
 @pytest.mark.system
