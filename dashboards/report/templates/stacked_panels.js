@@ -20,8 +20,15 @@
             wideLayouts.delete(figure);
             return layout;
         }
-        wideLayouts.set(figure, structuredClone(layout));
-        return PHONE.matches ? stacked(traces, layout) : layout;
+        const wide = withAxesUnstacked(layout);
+        wideLayouts.set(figure, structuredClone(wide));
+        return PHONE.matches ? stacked(traces, wide) : wide;
+    }
+
+    // After a zoom, Dash copies the drawn axes into its figure, even if they are stacked.
+    function withAxesUnstacked(layout) {
+        const restored = (part) => (part?.unstacked ? { ...part, ...part.unstacked } : part);
+        return Object.fromEntries(Object.entries(layout).map(([key, part]) => [key, restored(part)]));
     }
 
     // The reader has turned the phone, or resized the window.
@@ -69,7 +76,9 @@
 
     // Move an axis, and restore the labels that it shared with a neighbour.
     function place(axis, domain, text) {
-        Object.assign(axis, { domain, showticklabels: true, tickfont: { size: 11 }, title: { ...axis.title, text } });
+        const changes = { domain, showticklabels: true, tickfont: { size: 11 }, title: { ...axis.title, text } };
+        axis.unstacked ??= Object.fromEntries(Object.keys(changes).map((key) => [key, axis[key] ?? null]));
+        Object.assign(axis, changes);
     }
 
     const lines = (annotation) => annotation.text.split("<br>");

@@ -63,16 +63,19 @@ def test_panels_are_stacked_only_while_the_window_is_narrow(
     figure = page.locator(".stackable .js-plotly-plot").nth(len(CARDS) - 1)
     expect(figure.locator(".xtitle")).to_be_attached()
     drawing = figure.locator(".main-svg").first
-    wide_px = drawing.bounding_box()["height"]
+    domain = "figure => figure.layout.xaxis.domain"
+    wide_px, wide_domain = drawing.bounding_box()["height"], figure.evaluate(domain)
 
     page.set_viewport_size({"width": 390, "height": 844})
-    wait_until(lambda: drawing.bounding_box()["width"] < 390)
-    assert figure.evaluate("figure => figure.layout.xaxis.domain") == [0, 1]
-    assert figure.bounding_box()["height"] >= drawing.bounding_box()["height"] > wide_px
+    wait_until(
+        lambda: figure.bounding_box()["height"] >= drawing.bounding_box()["height"] > wide_px
+    )
+    assert figure.evaluate(domain) == [0, 1] != wide_domain
+    figure.evaluate("async figure => { await Plotly.relayout(figure, {'xaxis.range': [0, 1]}); }")
 
     page.set_viewport_size(VIEWPORT)
-    wait_until(lambda: drawing.bounding_box()["width"] > 390)
-    assert drawing.bounding_box()["height"] == wide_px
+    wait_until(lambda: drawing.bounding_box()["height"] == wide_px)
+    assert figure.evaluate(domain) == wide_domain
 
 
 @pytest.mark.system
