@@ -64,7 +64,7 @@ def one_at_a_time(trigger_id: str) -> list[tuple[Output, Patch, Patch]]:
     has a list per trigger, with one item for each unanswered request.
     """
     sent, answered = Patch(), Patch()
-    sent[trigger_id].append(None)  # Unlike addition, this needs no initial value.
+    sent[trigger_id].append(None)  # A counter would need an initial 0 for each trigger.
     del answered[trigger_id][0]
     return [(Output("pending-requests", "data"), sent, answered)]
 

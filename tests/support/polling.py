@@ -9,5 +9,5 @@ TIMEOUT_S = 120
 def wait_until(condition: Callable[[], object]) -> None:
     until_s = time.monotonic() + TIMEOUT_S
     while not condition():
-        assert time.monotonic() < until_s
+        assert time.monotonic() < until_s, f"still false after {TIMEOUT_S} s"
         time.sleep(0.01)
