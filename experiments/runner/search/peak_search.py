@@ -24,11 +24,10 @@ from experiments.runner.search.peak_settings import PeakSettings, Trial, best_rp
 from experiments.runner.search.stored_searches import StoredSearches, prefer_stored
 from experiments.schema.peak_roles import AT, TRIAL
 from experiments.schema.rows import Run
-from experiments.schema.tables import TABLES
 from experiments.schema.validity import OK, is_valid_run
 from experiments.storage import store
 from experiments.storage.store import ResultsWriter
-from experiments.storage.table_files import ResultsError
+from experiments.storage.table_files import ResultsError, digests_of
 from experiments.suite import RunSpec, Suite, run_of
 from experiments.suite.revisions import PER_LOAD_SINCE
 from experiments.suite.run_config import UNPLANNED_WINDOWS, WINDOWS, RunConfig
@@ -248,6 +247,6 @@ def copy_trials(suite: Suite, runs: Iterable[RunSpec], results: ResultsWriter) -
             with suppress(ResultsError):  # A Ray job that resumes a search lacks earlier tables.
                 tables = {
                     name: store.measurements(name, results.folder, [trial["run_id"]])
-                    for name in TABLES
+                    for name in digests_of(trial["checksums"])
                 }
                 results.save_run(trial | {"run_id": run.run_id, "peak_role": AT}, tables)

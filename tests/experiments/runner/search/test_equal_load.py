@@ -9,6 +9,7 @@ import paxoscope
 from experiments.errors import InputError
 from experiments.runner.progress.suite_estimate import forecast_of
 from experiments.runner.search.equal_load import EqualLoadPlan
+from experiments.storage import has_placement
 from experiments.suite import load_suite, parse
 
 SUITE = """
@@ -115,6 +116,7 @@ def test_a_sweep_states_the_gain_and_the_price_and_a_rerun_keeps_its_rate(tmp_pa
     assert table["latency_vs_protocol_direction"]["spaxos"] == "worse"
     assert "at 20 requests/s" in results.findings.sentence
     assert set(results.warnings["severity"]) <= {"note"}
+    assert not has_placement(results.runs).any(), "a peak has only the tables of its trial"
 
     stored = str(results.folder / "suite.toml")
     assert not forecast_of(load_suite(stored), results.folder)
