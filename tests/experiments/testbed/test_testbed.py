@@ -143,7 +143,8 @@ def test_the_costs_of_a_request_match_the_settings_and_the_interfaces(
 
 
 def test_a_slow_host_gets_a_slower_link_for_its_run(bed: Testbed, tmp_path: Path) -> None:
-    slow = "slow_hosts=leader link 10%", "protocol=jpaxos", "clients=16"
+    # If all requests fit into one batch, the uplink idles while the next ones arrive.
+    slow = "slow_hosts=leader link 10%", "protocol=jpaxos", "clients=16", "batch_bytes_max=16_384"
     with _sweep(bed, tmp_path, *slow) as sweep:
         run = sweep.rows().loc["jpaxos"]
     assert run["busiest_resource"] == "uplink of host 0"
