@@ -11,7 +11,7 @@ import pytest
 from hypothesis import settings
 
 from actors.faults.tolerance import NEVER_RECOVERED
-from tests import scheduling, seeds, selection
+from tests import scheduling, seeds, selection, timeouts
 from tests.support import shared_browser
 from tests.support.safety import SafetyViolation, assert_no_stored_violation
 
@@ -56,6 +56,7 @@ def pytest_configure(config: pytest.Config) -> None:
     settings.load_profile("long" if config.getoption("--long") else "short")
     config.pluginmanager.register(seeds)
     config.pluginmanager.register(scheduling)
+    config.pluginmanager.register(timeouts)
     if config.getoption("--long") and config.option.hypothesis_seed is None:
         config.option.hypothesis_seed = seeds.of_run(config).start
 

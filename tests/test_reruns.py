@@ -99,6 +99,26 @@ def test_a_violation_is_never_rerun_and_any_other_failure_once(pytester: pytest.
     }
 
 
+HANGING_TEST = """
+import time
+
+import pytest
+
+@pytest.mark.flaky(reruns=1)
+@pytest.mark.timeout(1)
+def test_hanging():
+    time.sleep(30)
+"""
+
+
+@pytest.mark.system
+def test_a_rerun_has_its_own_timeout(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(HANGING_TEST)
+    # In this process, its timer would replace the timer of this test.
+    result = pytester.runpytest_subprocess("-p", "tests.timeouts", "-p", "no:dash")
+    assert result.parseoutcomes() == {"rerun": 1, "failed": 1}
+
+
 @pytest.mark.parametrize("verdicts", [(), ("",), ("ok", "")])
 def test_a_missing_verdict_is_neither_safe_nor_a_violation(verdicts: tuple[str, ...]) -> None:
     with pytest.raises(AssertionError) as raised:
