@@ -12,8 +12,9 @@ from tests.support.safety import assert_safe
 pytestmark = pytest.mark.ray
 
 
+@pytest.mark.long
 @pytest.mark.alone  # Waiting for a core adds to every hop.
-@pytest.mark.parametrize("protocol", [pytest.param("jpaxos", marks=pytest.mark.long), "spaxos"])
+@pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
 def test_idle_hosts_match_delay_bandwidth_and_sync_time(live: RayBackend, protocol: str) -> None:
     result = live.run(RunConfig(protocol=protocol, dilation=4, cooldown_s=0, **IDLE_HOSTS))
     assert_safe(result.safety)
