@@ -59,6 +59,7 @@ def wrong_bottleneck(load: Settings) -> str | None:
 
 
 @pytest.mark.system
+@pytest.mark.timeout(1800)  # The corpus takes minutes of CPU, which other tests share.
 @scored_on("loads", misses=0, of=20)
 def test_the_named_bottleneck_is_a_cause(corpus: Corpus) -> None:
     corpus.score(wrong_bottleneck)
