@@ -113,6 +113,11 @@
             try {
                 const answer = await send(...request);
                 await answer.clone().arrayBuffer();
+                const isCallback = String(request[0]).includes("/_dash-update-component");
+                const isJson = answer.headers.get("Content-Type")?.includes("json");
+                if (isCallback && answer.status === 200 && !isJson) {
+                    throw new Error("A proxy has answered, such as with its login page.");
+                }
                 document.body.classList.remove("unreachable");
                 return answer;
             } catch {

@@ -92,6 +92,18 @@ def test_a_page_recovers_if_the_server_drops_while_it_loads(
 
 
 @pytest.mark.long
+def test_a_page_recovers_if_a_proxy_answers_with_its_login_page(site: Site) -> None:
+    page = site.open("/paper")
+    expect(page.get_by_text("Nothing to show yet")).to_be_visible()
+    callbacks = "**/_dash-update-component*"
+    page.route(callbacks, lambda route: route.fulfill(content_type="text/html", body="Log in"))
+    page.get_by_role("link", name="Runs", exact=True).click()
+    expect(page.locator("body.unreachable")).to_be_attached()
+    page.unroute(callbacks)
+    expect(page).to_have_title("Runs - Paxoscope")
+
+
+@pytest.mark.long
 def test_an_unknown_address_shows_an_error(site: Site) -> None:
     page = site.open("/nowhere")
     expect(page.get_by_text("There is no such page.")).to_be_visible()
