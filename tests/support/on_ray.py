@@ -1,4 +1,4 @@
-"""Finds the processes of a cluster on the local Ray, and checks that it leaves nothing behind."""
+"""Runs clusters on the local Ray, finds their processes, and checks that nothing is left."""
 
 import asyncio
 import time
@@ -12,7 +12,11 @@ from ray._private import state
 
 from actors.cluster.cluster import Cluster
 from actors.protocols.types import NodeId
+from experiments.runner.events import Ended
 from experiments.runner.on_ray.ray_backend import RayBackend
+from experiments.suite import RunSpec
+from experiments.suite.run_config import RunConfig
+from tests.support.safety import assert_safe
 
 T = TypeVar("T")
 
@@ -26,6 +30,14 @@ SHARED: list[RayBackend] = []
 def idle_actors(backend: RayBackend) -> list[Any]:
     """Return the handles of the actors that a backend keeps for later runs."""
     return [handle for of_kind in backend._pool._idle.values() for handle in of_kind]
+
+
+def run_until_valid(backend: RayBackend, config: RunConfig) -> Ended:
+    """Run modelled hosts as a sweep does, with more dilation if busy cores delay their actors."""
+    *_, ended = backend.run_all([RunSpec("", config, 0, has_final_windows=True)])
+    assert_safe(ended.result.safety)
+    assert ended.result.outcome == "ok"
+    return ended
 
 
 def in_event_loop(work: Callable[..., Coroutine[Any, Any, T]]) -> Callable[..., T]:

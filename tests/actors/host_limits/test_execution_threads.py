@@ -6,7 +6,7 @@ from experiments.model.capacity import capacity
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.runner.sweep import with_bottleneck
 from experiments.schema.bottleneck import Bottleneck, Cause, Place
-from tests.support.safety import assert_safe
+from tests.support.on_ray import run_until_valid
 from tests.support.simulated import measure, point
 
 HOSTS = {"network_delay_ms": 1, "modelled_cores": 8, "cpu_us_per_executed_request": 1000}
@@ -74,9 +74,7 @@ def test_a_follower_whose_thread_cannot_keep_up_falls_behind():
 def test_ray_actors_execute_in_one_thread_too(live, protocol):
     slow = {"cpu_us_per_executed_request": 10_000, "clients": 18, "batch_bytes_max": 100}
     settings = HOSTS | LOAD | slow | {"warmup_s": 1, "duration_s": 3}
-    config = point(**settings, backend="ray", protocol=protocol)
-    result = live.run(config)
-    assert_safe(result.safety)
-    run = with_bottleneck(config, result)
+    spec, result = run_until_valid(live, point(**settings, backend="ray", protocol=protocol))
+    run = with_bottleneck(spec.config, result)
     assert run["throughput_rps"] == pytest.approx(100, rel=0.1)
     assert run["limited_by"] == Cause.EXECUTION

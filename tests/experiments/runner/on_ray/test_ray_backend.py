@@ -33,7 +33,7 @@ from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite, expand
 from experiments.suite.run_config import BIN_S, RunConfig
 from tests.support.fake_backend import measured
-from tests.support.on_ray import TIMEOUT_S, assert_nothing_is_left
+from tests.support.on_ray import TIMEOUT_S, assert_nothing_is_left, run_until_valid
 from tests.support.recorded_sweep import Recorder
 from tests.support.safety import assert_safe
 
@@ -112,11 +112,8 @@ def test_a_stale_read_makes_a_run_invalid(live: RayBackend) -> None:
 def test_replies_take_as_long_as_the_round_trips_between_regions(live: RayBackend) -> None:
     """The leader is in Paris, and Ohio is the nearest other region."""
     regions = "paris tokyo 60, paris ohio 20, tokyo ohio 50"
-    config = RunConfig(regions=regions, client_actors=3, **SHORT)
-    measured = live.run(config)
-    assert_safe(measured.safety)
-    assert measured.outcome == "ok"
-    _assert_tables_are_as_documented(config, measured)
+    run, measured = run_until_valid(live, RunConfig(regions=regions, client_actors=3, **SHORT))
+    _assert_tables_are_as_documented(run.config, measured)
     fastest = measured.tables["latency"].groupby("client_actor")["bucket"].min().to_numpy()
     round_trips_s = np.array([20, 80, 40]) / 1000  # To the leader, and from it to Ohio.
     early_s = 4 * TIMER_RESOLUTION_S  # Each of the four messages on the way may be early.
