@@ -61,7 +61,7 @@ def test_the_methods_have_the_settings_of_groups() -> None:
 def test_each_host_limit_is_described(key: str) -> None:
     """If this fails, give the field `MethodsPhrase` and a trait, or a sentence in `about_hosts`."""
     settings = {"profile": "srds12", "crash_model": "full", "warmup_s": 0, "duration_s": 0.1}
-    settings["cpu_us_per_executed_request"] = 1  # Otherwise `execution_threads` does not apply.
+    settings["modelled_cores"] = 64  # With one core, `execution_threads` does not apply.
     text = paragraph(row(point(**settings, clients=1)) | {key: 37})
     assert {"37", "74"} & {*numbers(text)}, "its value, or that of a round trip"
     assert key not in text
