@@ -118,7 +118,7 @@ PENDING_NODES = """
 import ray
 from actors.cluster.cluster_status import autoscaler_report
 
-ray.init()
+ray.init(log_to_driver=False)  # The autoscaler would print its events, too.
 print(autoscaler_report().pending_nodes)
 """
 

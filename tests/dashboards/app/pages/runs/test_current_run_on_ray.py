@@ -42,7 +42,7 @@ def test_a_run_of_another_process_is_shown_until_its_end(
             happened = page.get_by_text("Events:")
             expect(happened).to_contain_text("(leader) killed", **in_time)
             expect(happened).to_contain_text("leads view", **in_time)
-            wait_until(page, "it.data?.[0].x.length >= 5")
+            wait_until(page, "it.data?.[0]?.x.length >= 5")
             throughput, p50 = evaluate_on_figure(page, "it.data.slice(0, 2).map(line => line.y)")
             assert max(filter(None, throughput)) > 0
             assert max(filter(None, p50)) > 0
