@@ -1,7 +1,6 @@
 """The dashboard submits, follows, stops and fetches the jobs of a fake cluster."""
 
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 from threading import Event
 from threading import enumerate as all_threads
@@ -24,6 +23,7 @@ from experiments.suite import Suite, load_suite
 from tests.support.fake_job_client import ADDRESS, JOB, FakeClient
 from tests.support.page_content import texts
 from tests.support.pages.dashboard_server import TIMEOUT_S
+from tests.support.polling import wait_until
 
 SUITE = Suite(name="tiny", base={"clients": 4})
 
@@ -40,7 +40,7 @@ class Lab:
         self.results = ResultIndex(self.folder.parent)
         self.results.connect_cluster(ADDRESS)
         self.browser = server.create(self.results).server.test_client()
-        _until(lambda: (state := self.results.cluster_state) and (state.jobs or state.problem))
+        wait_until(lambda: (state := self.results.cluster_state) and (state.jobs or state.problem))
 
     def restart(self) -> None:
         self.results.close()
@@ -48,7 +48,7 @@ class Lab:
 
     def follow(self) -> None:
         assert cluster_jobs.fetch(self.results, JOB) == self.folder.name
-        _until(lambda: self.runs() == ["a"])
+        wait_until(lambda: self.runs() == ["a"])
 
     def runs(self) -> list[str]:
         has_runs = (self.folder / store.RUNS_FILE).exists()
@@ -60,13 +60,6 @@ class Lab:
     def click(self, action: str, **options: Any) -> int:
         answer = self.browser.post(f"/activity/{action}", json={"name": "tiny"}, **options)
         return answer.status_code
-
-
-def _until(holds: Callable[[], object]) -> None:
-    deadline_s = time.monotonic() + TIMEOUT_S
-    while not holds():
-        assert time.monotonic() < deadline_s
-        time.sleep(0.01)
 
 
 @pytest.fixture
@@ -118,14 +111,14 @@ def test_the_next_server_fetches_what_a_job_finished_meanwhile(lab: Lab) -> None
     lab.client.finish_run("b")
     lab.client.status = JobStatus.SUCCEEDED
     lab.restart()
-    _until(lambda: is_finished(lab.folder) and not lab.rows())
+    wait_until(lambda: is_finished(lab.folder) and not lab.rows())
     assert lab.runs() == ["a", "b"]
 
 
 def test_a_stopped_job_is_resumed_by_another_job(lab: Lab) -> None:
     lab.follow()
     assert lab.click("stop") == 200
-    _until(lambda: not lab.rows())
+    wait_until(lambda: not lab.rows())
     assert lab.runs() == ["a"]
     assert lab.click("start") == 200
     task = lab.results.background.running
@@ -145,17 +138,17 @@ def test_a_stopped_job_is_not_resumed_on_this_machine(lab: Lab) -> None:
 def test_an_outage_is_one_line_and_loses_nothing(lab: Lab, outage: Exception) -> None:
     lab.follow()
     lab.client.outage = outage
-    _until(lambda: [row["text"] for row in lab.rows()] == [str(outage)])
+    wait_until(lambda: [row["text"] for row in lab.rows()] == [str(outage)])
     assert str(outage) in texts(cluster_jobs.job_list(lab.results))
     assert (lab.click("stop"), lab.runs()) == (400, ["a"])
     lab.client.finish_run("b")
     lab.client.outage = None
-    _until(lambda: lab.runs() == ["a", "b"])
+    wait_until(lambda: lab.runs() == ["a", "b"])
 
 
 def test_no_job_is_submitted_during_an_outage(lab: Lab) -> None:
     lab.client.outage = ConnectionFailed("is off")
-    _until(lambda: lab.results.cluster_state and lab.results.cluster_state.problem)
+    wait_until(lambda: lab.results.cluster_state and lab.results.cluster_state.problem)
     with pytest.raises(InputError, match="is off"):
         activity.start_suite(lab.results, SUITE, "tiny", is_job=True)
     assert not lab.folder.exists()
@@ -165,7 +158,7 @@ def test_a_failed_job_shows_the_reason_in_its_log_until_that_is_dismissed(lab: L
     lab.follow()
     lab.client.versions = "[1/2] done\npaxoscope: <b>no node</b>\n"
     lab.client.exit_code, lab.client.status = 2, JobStatus.FAILED
-    _until(lambda: [row["text"] for row in lab.rows()] == ["failed: <b>no node</b>"])
+    wait_until(lambda: [row["text"] for row in lab.rows()] == ["failed: <b>no node</b>"])
     lab.click("dismiss")
     assert lab.rows() == []
 
@@ -174,7 +167,7 @@ def test_a_job_that_cannot_be_fetched_is_offered_again(lab: Lab) -> None:
     lab.folder.mkdir(parents=True)
     (lab.folder / "mine.txt").touch()
     job_file.add_job(lab.folder, JOB)
-    _until(lambda: [row["has_failed"] for row in lab.rows()] == [True])
+    wait_until(lambda: [row["has_failed"] for row in lab.rows()] == [True])
     assert JOB in texts(cluster_jobs.job_list(lab.results))
     (lab.folder / "mine.txt").unlink()
     lab.follow()
@@ -182,7 +175,7 @@ def test_a_job_that_cannot_be_fetched_is_offered_again(lab: Lab) -> None:
 
 def test_a_job_that_this_cluster_does_not_know_is_not_running(lab: Lab) -> None:
     job_file.add_job(lab.folder, "of-another-cluster")
-    _until(lambda: not lab.rows())
+    wait_until(lambda: not lab.rows())
     assert (lab.click("stop"), lab.client.status) == (200, JobStatus.RUNNING)
 
 
@@ -211,7 +204,7 @@ def test_jobs_cannot_be_stopped_or_fetched_through_a_proxy(lab: Lab) -> None:
 @pytest.mark.parametrize(("name", "folder"), [("../<b>", "job"), ("demo", "demo-job")])
 def test_a_job_cannot_choose_any_folder(lab: Lab, name: str, folder: str) -> None:
     lab.client.metadata = {"paxoscope_reproduction": name}
-    _until(lambda: name in texts(cluster_jobs.job_list(lab.results)))
+    wait_until(lambda: name in texts(cluster_jobs.job_list(lab.results)))
     assert cluster_jobs.fetch(lab.results, JOB) == folder
 
 
@@ -240,9 +233,9 @@ def test_the_environment_names_no_cluster(
 def test_a_later_job_does_not_hide_a_running_one(lab: Lab) -> None:
     for job_id in (JOB, "of-another-cluster"):
         job_file.add_job(lab.folder, job_id)
-    _until(lambda: lab.runs() == ["a"])
+    wait_until(lambda: lab.runs() == ["a"])
     assert lab.click("stop") == 200
-    _until(lambda: lab.client.status == JobStatus.STOPPED and not lab.rows())
+    wait_until(lambda: lab.client.status == JobStatus.STOPPED and not lab.rows())
 
 
 @pytest.mark.parametrize("lost", ["timeline/a.parquet", store.RUNS_FILE])
@@ -252,12 +245,12 @@ def test_a_job_with_missing_results_is_reported_and_offered_again(lab: Lab, lost
     aside = path.rename(path.with_suffix(".aside"))
     lab.client.status = JobStatus.SUCCEEDED
     cluster_jobs.fetch(lab.results, JOB)
-    _until(lambda: [row["has_failed"] for row in lab.rows()] == [True])
+    wait_until(lambda: [row["has_failed"] for row in lab.rows()] == [True])
     assert not is_finished(lab.folder)
     assert "Fetch again" in texts(cluster_jobs.job_list(lab.results))
     aside.rename(path)
     lab.follow()
-    _until(lambda: is_finished(lab.folder) and not lab.rows())
+    wait_until(lambda: is_finished(lab.folder) and not lab.rows())
 
 
 @pytest.mark.parametrize("name", ["demo", tasks.REPRODUCTION])
@@ -282,7 +275,7 @@ def test_stop_does_not_wait_for_the_head_but_reports_its_failure(
     lab.follow()
     assert (lab.click("stop"), activity.failures(lab.results)) == (200, [])
     has_timed_out.set()
-    _until(lambda: any("hangs" in row["text"] for row in lab.rows()))
+    wait_until(lambda: any("hangs" in row["text"] for row in lab.rows()))
     lab.click("dismiss")
     assert activity.failures(lab.results) == []
 
@@ -291,7 +284,7 @@ def test_a_job_on_this_machine_blocks_local_sweeps(
     lab: Lab, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(lab.client, "node_ips", lambda: {"127.0.0.1"})
-    _until(lambda: lab.results.cluster_state and lab.results.cluster_state.has_this_machine)
+    wait_until(lambda: lab.results.cluster_state and lab.results.cluster_state.has_this_machine)
     lab.follow()
     with pytest.raises(InputError, match="tiny is running"):
         activity.start_suite(lab.results, SUITE, "second")
@@ -320,7 +313,7 @@ def test_proxied_readers_do_not_learn_the_address(lab: Lab) -> None:
     with lab.browser.application.test_request_context(headers=proxied):
         assert not list(result_sweeps.job_button(lab.results, "tiny"))
     lab.client.outage = ConnectionFailed(f"{ADDRESS}: is off")
-    _until(lambda: ADDRESS in lab.rows()[0]["text"])
+    wait_until(lambda: ADDRESS in lab.rows()[0]["text"])
     assert ADDRESS not in lab.browser.get("/activity", headers=proxied).text
 
 
@@ -335,7 +328,9 @@ def test_closing_ends_a_download_between_two_runs(
     def read_slowly(job: Any, name: str) -> bytes | None:
         if name == "timeline/a.parquet":
             is_reading.set()
-            _until(lambda: any(each._is_closing.is_set() for each in cluster._followers.values()))
+            wait_until(
+                lambda: any(each._is_closing.is_set() for each in cluster._followers.values())
+            )
         return read(job, name)
 
     monkeypatch.setattr(lab.client, "read_result_file", read_slowly)
