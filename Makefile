@@ -41,9 +41,10 @@ test-system: .venv/ready ## Ray faults, test beds, etcd, browsers, the manual's 
 	@$(MAKE) --no-print-directory --jobs=2 packages links
 	$(BIN)/$(call tests,system,system) --numprocesses=3
 
+# Some long tests take minutes of CPU time, and share the cores. They get three times the usual timeout.
 test-long: packages ## What the two goals above leave out: fresh seeds, all variants and long commands
 	@$(MAKE) --no-print-directory ssh
-	$(BIN)/$(call tests,long and not alone,long) --long --durations=20 --numprocesses=3; others=$$?; \
+	$(BIN)/$(call tests,long and not alone,long) --long --timeout=1800 --durations=20 --numprocesses=3; others=$$?; \
 		$(BIN)/$(call tests,alone,long-alone) --long && exit $$others
 
 test-mutants: .venv/ready ## For releases: the checker must find every deliberate bug, and pass every built-in protocol
