@@ -66,7 +66,21 @@ def periods(system: WatchedSystem) -> Iterator[Watched]:
 def test_lag_stays_bounded_and_a_repair_restores_the_throughput(draw: Draw) -> None:
     resource, host, share = draw.choice([*RESOURCES]), draw.randrange(3), draw.choice((0.3, 0.5))
     settings = drawn_settings(draw) | RESOURCES[resource]
-    slow_hosts, down_s = f"{host} {resource} {share:.0%}", draw.choice((0, 1, 6))
+    assert_recovers(settings, resource, host, share, down_s=draw.choice((0, 1, 6)))
+
+
+@pytest.mark.long
+def test_checkpoints_leave_a_restarted_host_time_to_catch_up() -> None:
+    """Its backlog of payloads is several times as large as `journal_bytes_max`."""
+    settings = {"protocol": "sraft", "replicas": 3, "groups": 1, "clients": 60, "seed": 913}
+    settings |= BASE | RESOURCES["disk"] | {"lagging_replicas": "wait"}
+    assert_recovers(settings, "disk", host=1, share=0.5, down_s=6)
+
+
+def assert_recovers(
+    settings: Settings, resource: str, host: int, share: float, down_s: int
+) -> None:
+    slow_hosts = f"{host} {resource} {share:.0%}"
     case = f"{slow_hosts}, down for {down_s} s, {settings}"
     bound = lag_bound_batches(settings)
     system = WatchedSystem(**settings)

@@ -8,7 +8,8 @@ The runtime writes them to the journal, and holds messages back until they are s
   and payloads, and rejoins by the rules in `recovery`.
 - `full` stores every promise and vote, and every payload before it is acknowledged. Decisions are
   stored lazily, because a restarted replica could also fetch them. A checkpoint replaces all
-  earlier records.
+  earlier records, and must copy those that are not executed yet. So a replica with a large backlog
+  postpones it: the copies would leave its disk no time to catch up.
 """
 
 from collections.abc import Callable, Iterable, Sequence
@@ -18,6 +19,9 @@ import msgspec
 from actors.protocols.config import Config
 from actors.protocols.node import EffectBuffer
 from actors.protocols.types import Instance, ReplicaId, RestartError, View
+
+COPY_BYTES_NEGLIGIBLE = 64 << 10
+"""A checkpoint may always copy this much, which takes about as long as its sync."""
 
 
 class Record(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True, gc=False):
@@ -147,6 +151,7 @@ class DurableState:
         self._out = out
         self._bytes = sum(map(len, records))
         self._bytes_max = config.journal_bytes_max
+        self._postponed_at_bytes = 0
         if records and not self._keeps_epoch:
             raise RestartError(
                 "a node cannot restart with crash_model = crash_stop; use epoch or full"
@@ -194,13 +199,24 @@ class DurableState:
     @property
     def needs_checkpoint(self) -> bool:
         """Whether a checkpoint should replace the journal."""
-        return self.persists_votes and self._bytes > self._bytes_max
+        return self.persists_votes and self._bytes > self._postponed_at_bytes + self._bytes_max
+
+    def postpone_checkpoint(self, copied: Iterable[AnyRecord]) -> bool:
+        """Postpone a checkpoint that would copy over half of what was stored since the last one.
+
+        Return whether it is postponed. If so, it is due again after another `journal_bytes_max`.
+        """
+        copied_bytes = sum(len(_encoder.encode(record)) for record in copied)
+        if copied_bytes <= max(self._bytes // 2, COPY_BYTES_NEGLIGIBLE):
+            return False
+        self._postponed_at_bytes = self._bytes
+        return True
 
     def rewrite(self, records: Iterable[AnyRecord]) -> None:
         """Replace the journal by `records`, and keep the incarnation number."""
         if self.persists_votes:
             encoded = [_encoder.encode(record) for record in (StartRecord(self.epoch), *records)]
-            self._bytes = 0  # The size of the checkpoint itself does not count.
+            self._bytes = self._postponed_at_bytes = 0  # The checkpoint itself does not count.
             self._out.rewrite(encoded)
 
     def _keep(self, record: AnyRecord, *, lazy: bool = False) -> None:

@@ -244,9 +244,7 @@ class LeaderLog(Learner):
         if has_progressed:
             self._last_persisted_commit = undecided
             self._leadership.on_decisions(now)
-        if self.journal.needs_checkpoint:
-            self._write_checkpoint()
-        elif has_progressed:
+        if not self._compact_journal() and has_progressed:
             self.journal.decide(undecided)
         if self._answers_reads and not self.is_recovering:
             self.reads.finish_step(self.executed, now)

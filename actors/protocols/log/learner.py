@@ -289,18 +289,29 @@ class Learner:
             assert entry is not None, "a value is stored before its decision"
             self.log.decide(instance, entry.value)
 
+    def _compact_journal(self) -> bool:
+        """Write a checkpoint if one is due and worth its cost; return whether one was written."""
+        if not self.journal.needs_checkpoint:
+            return False
+        if self.journal.postpone_checkpoint(self._records_after_snapshot()):
+            return False
+        self._write_checkpoint()
+        return True
+
     def _write_checkpoint(self) -> None:
         snapshot = self._take_snapshot()
-        records: list[AnyRecord] = [
-            Checkpoint(snapshot.instance, snapshot.state),
-            self._promise(),
-        ]
-        for instance, entry in self.log.entries_from(snapshot.instance):
+        checkpoint = Checkpoint(snapshot.instance, snapshot.state)
+        self.journal.rewrite([checkpoint, *self._records_after_snapshot()])
+
+    def _records_after_snapshot(self) -> Iterator[AnyRecord]:
+        """Yield what a checkpoint must copy, because a snapshot does not cover it."""
+        yield self._promise()
+        for instance, entry in self.log.entries_from(self.executed):
             if entry.accepted_view >= 0:
-                records.append(AcceptRecord(instance, entry.accepted_view, entry.value))
+                yield AcceptRecord(instance, entry.accepted_view, entry.value)
             if entry.decided:
-                records.append(LearnRecord(instance, entry.value))
-        self.journal.rewrite([*records, *self._records_beside_entries()])
+                yield LearnRecord(instance, entry.value)
+        yield from self._records_beside_entries()
 
     def _records_beside_entries(self) -> Iterable[AnyRecord]:
         """Return what else a checkpoint must include."""

@@ -126,9 +126,7 @@ class MenciusLog(Learner):
         """Skip and revoke as needed, and store new decisions. Call it after handling events."""
         self.revocation.finish_step(self.lost_owners.to_revoke, self.owner.next, now)
         self.owner.finish_step(now)
-        if self.journal.needs_checkpoint:
-            self._write_checkpoint()
-        elif self.log.first_undecided > self._stored_undecided:
+        if not self._compact_journal() and self.log.first_undecided > self._stored_undecided:
             self._store_decisions()
         self._stored_undecided = self.log.first_undecided
         if self._flow_control.is_on and self._flow_control.take_due_report():

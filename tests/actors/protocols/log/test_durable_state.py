@@ -39,6 +39,7 @@ from actors.protocols.registry import PROTOCOLS, replicated_protocols
 from actors.protocols.spaxos.messages import BatchAck, BatchPayload
 from actors.protocols.spaxos.replica import SPaxosReplica
 from actors.protocols.types import NodeId, ReplicaId, RestartError
+from actors.runtime.sync_barrier import Write, size_of
 from tests.actors.protocols.manual_network import Echo, coordinator, replica, requests
 from tests.actors.protocols.restartable_system import CLIENTS, RestartableSystem, commands
 
@@ -403,6 +404,38 @@ def test_a_checkpoint_includes_undecided_votes_and_unexecuted_payloads() -> None
     ]
     nodes.give(C0, R1, BatchPayload(0, 1, requests((1, 1))))
     assert BatchAck([1, 0, 0, 0, 0], []) in [e.message for e in nodes.on_wire(BatchAck)]
+
+
+@BOTH
+def test_a_replica_behind_a_gap_writes_its_backlog_once(protocol: str) -> None:
+    """Copying the backlog at each checkpoint would take all the time of its disk."""
+    config = Config(protocol=protocol, crash_model="full", journal_bytes_max=200_000)
+    node = PROTOCOLS.find(protocol).replica(1, config, Echo(), ())
+    batch = requests(*((0, sequence) for sequence in range(1, 601)))
+    written_bytes = 0
+    for number in range(1, 201):
+        if protocol == "spaxos":
+            node.on_message(C0, BatchPayload(0, number + 1, batch), 0.0)
+        else:
+            node.on_message(R0, Propose(0, number, batch, 0), 0.0)
+        for effect in node.drain():
+            written_bytes += size_of(effect) if isinstance(effect, Write) else 0
+    assert written_bytes == pytest.approx(200 * len(batch), rel=0.05)
+
+
+def test_a_postponed_checkpoint_is_written_once_the_backlog_is_executed() -> None:
+    state, _ = journal("full", journal_bytes_max=100_000)
+    backlog = [AcceptRecord(instance, 0, bytes(110_000)) for instance in range(3)]
+    for vote in backlog[:2]:
+        state.vote(vote.instance, vote.view, vote.value)
+    assert state.postpone_checkpoint(backlog[:2])
+    assert not state.needs_checkpoint
+    state.vote(2, 0, backlog[2].value)
+    assert state.needs_checkpoint
+    assert not state.postpone_checkpoint(backlog[2:])
+    state.rewrite(backlog[2:])
+    state.vote(3, 0, bytes(110_000))
+    assert state.needs_checkpoint
 
 
 def test_a_candidate_asks_again_for_decisions_that_a_restart_has_undone() -> None:
