@@ -596,7 +596,8 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         Meta(
             ge=1,
             le=1 << 36,
-            description="journal size at which a snapshot compacts it (crash_model full)",
+            description="journal size at which a snapshot compacts it, unless the replica lags "
+            "(crash_model full)",
         ),
         Trait.TUNED | Trait.TUNING,
         Needs.JOURNAL | Needs.NODES,

@@ -21,7 +21,9 @@ from actors.protocols.node import EffectBuffer
 from actors.protocols.types import Instance, ReplicaId, RestartError, View
 
 COPY_BYTES_NEGLIGIBLE = 64 << 10
-"""A checkpoint may always copy this much, which takes about as long as its sync."""
+"""A checkpoint may always copy this much: about one batch. So a tiny journal, like the checker's,
+still gets checkpoints while instances are open.
+"""
 
 
 class Record(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True, gc=False):
@@ -204,7 +206,8 @@ class DurableState:
     def postpone_checkpoint(self, copied: Iterable[AnyRecord]) -> bool:
         """Postpone a checkpoint that would copy over half of what was stored since the last one.
 
-        Return whether it is postponed. If so, it is due again after another `journal_bytes_max`.
+        A negligible copy postpones nothing. Return whether the checkpoint is postponed. If so, it
+        is due again after another `journal_bytes_max`.
         """
         copied_bytes = sum(len(_encoder.encode(record)) for record in copied)
         if copied_bytes <= max(self._bytes // 2, COPY_BYTES_NEGLIGIBLE):

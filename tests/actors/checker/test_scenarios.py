@@ -11,6 +11,8 @@ from actors.checker.scenarios import SCENARIOS, SCENARIOS_IN_TURN, Case, extra_s
 from actors.checker.violations import checker_of
 from actors.protocols.execution.client_sessions import ClientSessions
 from actors.protocols.jpaxos.replica import JPaxosReplica
+from actors.protocols.log import durable_state
+from actors.protocols.log.durable_state import DurableState
 from actors.protocols.log.log import Log
 from actors.protocols.mencius.replicated_log import MenciusLog
 from actors.protocols.messages import Message, Requests
@@ -34,6 +36,23 @@ def test_every_protocol_passes_its_first_cases(protocol: str) -> None:
     for seed, scenario in enumerate(SCENARIOS_IN_TURN[:3]):
         case = Case(seed, protocol, 3, scenario)
         assert run_case(case).problems == [], case
+
+
+@pytest.mark.parametrize("protocol", ["jpaxos", "spaxos", "raft", "mencius"])
+def test_replicas_that_postpone_checkpoints_pass_all_checks(protocol, monkeypatch):
+    """The checker's requests are too small to postpone any, so no copy counts as negligible."""
+    postpone, decisions = DurableState.postpone_checkpoint, []
+
+    def record(journal, copied):
+        decisions.append(postpone(journal, copied))
+        return decisions[-1]
+
+    monkeypatch.setattr(durable_state, "COPY_BYTES_NEGLIGIBLE", 0)
+    monkeypatch.setattr(DurableState, "postpone_checkpoint", record)
+    for seed in range(SEEDS):
+        case = Case(seed, protocol, 3, "checkpoints")
+        assert run_case(case).problems == [], case
+    assert set(decisions) == {True, False}
 
 
 @pytest.mark.parametrize("scenario", [scenario for scenario in SCENARIOS if scenario != "all"])

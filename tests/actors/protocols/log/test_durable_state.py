@@ -423,7 +423,7 @@ def test_a_replica_behind_a_gap_writes_its_backlog_once(protocol: str) -> None:
     assert written_bytes == pytest.approx(200 * len(batch), rel=0.05)
 
 
-def test_a_postponed_checkpoint_is_written_once_the_backlog_is_executed() -> None:
+def test_a_postponed_checkpoint_is_due_again_after_another_limit() -> None:
     state, _ = journal("full", journal_bytes_max=100_000)
     backlog = [AcceptRecord(instance, 0, bytes(110_000)) for instance in range(3)]
     for vote in backlog[:2]:

@@ -148,7 +148,8 @@ def test_a_sweep_is_started_watched_stopped_and_resumed(
         page.wait_for_url("**percentile=p95")
         with page.expect_response("**/activity/start"):
             page.locator(".preliminary").get_by_role("button", name="Resume").click()
-        site.results.background._started.process.wait()  # Minutes, if the cores are busy.
+        if resumed := site.results.background._started:  # Unless it has ended already.
+            resumed.process.wait()  # Minutes, if the cores are busy.
         expect(bar).to_be_hidden()
         expect(page.locator(".preliminary")).to_have_count(0)
         assert page.url.endswith("percentile=p95"), "resuming keeps the reader's choices"
