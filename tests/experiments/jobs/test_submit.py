@@ -1,6 +1,5 @@
 """`paxoscope submit`, `attach` and `fetch` against a fake job client."""
 
-import os
 import platform
 import subprocess
 import sys
@@ -117,9 +116,7 @@ def test_the_versions_of_a_real_python_are_read(
 ) -> None:
     def run(_: str, entrypoint: str) -> None:
         command = entrypoint.replace("python3", sys.executable, 1)
-        # Ray has put its own copy of psutil on the path of this process.
-        same_path = os.environ | {"PYTHONPATH": os.pathsep.join(sys.path)}
-        printed = subprocess.check_output(["sh", "-c", command], text=True, env=same_path)
+        printed = subprocess.check_output(["sh", "-c", command], text=True)
         client.versions = f"Running entrypoint for job: {entrypoint}\n{printed}"
 
     monkeypatch.setattr(client, "submit", run)
