@@ -79,6 +79,10 @@ class VirtualEventLoop(asyncio.SelectorEventLoop):
         """Return the current time."""
         return self._now
 
+    async def shutdown_default_executor(self, timeout: float | None = None) -> None:
+        """Wait for the threads without a timeout, which would expire at once in virtual time."""
+        await super().shutdown_default_executor()
+
 
 def run_in_virtual_time(work: Coroutine[Any, Any, T]) -> T:
     """Run a coroutine in an event loop in virtual time."""
