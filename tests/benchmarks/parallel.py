@@ -29,7 +29,7 @@ MACHINE_COLUMNS = ["started_at", "wall_s", "commit"]
 
 
 def suite_with(runs: int) -> Suite:
-    """Return a suite of `runs` runs, rounded up to an even number. Each takes 1 to 2 s."""
+    """Return a suite of `runs` runs, rounded up to an even number. Each takes under a minute."""
     settings = ("backend=simulation", "clients=4000", "duration_s=3", "replicas=5")
     chosen = ("protocol=['jpaxos', 'spaxos']", f"repeats={(runs + 1) // 2}")
     overrides = [f"{each}" for each in (*settings, *chosen, "profile=srds12")]
