@@ -53,7 +53,7 @@ def count_resources() -> Counter[str]:
         {
             "processes": len(family),
             "ports": len(set(_listening_ports(family))),
-            "open files of the driver": driver.num_fds(),
+            "open files of the driver": driver.num_fds() - _raylet_connections(driver),
             # Threads of Ray and gRPC are in pools, whose size depends on the load of the machine.
             "Python threads of the driver": threading.active_count(),
             "actors that are not dead": sum(
@@ -68,6 +68,13 @@ def count_resources() -> Counter[str]:
             ),
         }
     )
+
+
+def _raylet_connections(driver: psutil.Process) -> int:
+    """Count the driver's connections with its raylet. Ray opens two only after about 100 runs."""
+    (raylet,) = (each for each in driver.children() if each.name() == "raylet")
+    ports = {each.laddr.port for each in raylet.net_connections("tcp")}
+    return sum(each.raddr.port in ports for each in driver.net_connections("tcp") if each.raddr)
 
 
 def _listening_ports(family: list[psutil.Process]) -> Iterator[int]:

@@ -51,11 +51,12 @@ def _submit(first: Head, suite: str, out: Path) -> None:
 
 def _print_overhead(folder: Path) -> None:
     runs = store.read_runs(folder).sort_values("started_at")
+    runs = runs[runs["backend"] != "simulation"]  # Simulations overlap, and start no actors.
     model_s = runs["warmup_s"] + runs["duration_s"] + runs["cooldown_s"]
     overhead_s = runs["wall_s"] - model_s * runs["dilation"]
     overhead_s = overhead_s.iloc[1:] if len(runs) > 1 else overhead_s
     print(
-        f"{len(runs)} runs; overhead after the first: median {overhead_s.median():.1f} s, "
+        f"{len(runs)} runs on Ray; overhead after the first: median {overhead_s.median():.1f} s, "
         f"maximum {overhead_s.max():.1f} s; target: {OVERHEAD_TARGET_S} s"
     )
     print(f"between two runs: {_between_s(runs):.1f} s on average")
