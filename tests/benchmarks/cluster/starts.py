@@ -35,6 +35,9 @@ from experiments.suite.run_config import RunConfig
 SETTLED_AFTER = 10
 """Repetitions after which Ray has created everything that it keeps, such as idle workers."""
 
+LATE_CONNECTIONS = 2
+"""Ray opens these between the driver and its raylet once, after about 100 repetitions."""
+
 MEMORY_GROWTH_MAX = 1.05
 """Ray and Python fill some bounded buffers."""
 
@@ -49,11 +52,12 @@ def count_resources() -> Counter[str]:
     driver = psutil.Process()
     family = [driver, *driver.children(recursive=True)]
     groups = ray.util.placement_group_table().values()
+    late_connections = min(_raylet_connections(driver), LATE_CONNECTIONS)
     return Counter(
         {
             "processes": len(family),
             "ports": len(set(_listening_ports(family))),
-            "open files of the driver": driver.num_fds() - _raylet_connections(driver),
+            "open files of the driver": driver.num_fds() - late_connections,
             # Threads of Ray and gRPC are in pools, whose size depends on the load of the machine.
             "Python threads of the driver": threading.active_count(),
             "actors that are not dead": sum(
@@ -71,9 +75,11 @@ def count_resources() -> Counter[str]:
 
 
 def _raylet_connections(driver: psutil.Process) -> int:
-    """Count the driver's connections with its raylet. Ray opens two only after about 100 runs."""
-    (raylet,) = (each for each in driver.children() if each.name() == "raylet")
-    ports = {each.laddr.port for each in raylet.net_connections("tcp")}
+    ports = set()
+    for child in driver.children():
+        with suppress(psutil.NoSuchProcess):
+            if child.name() == "raylet":
+                ports |= {each.laddr.port for each in child.net_connections("tcp")}
     return sum(each.raddr.port in ports for each in driver.net_connections("tcp") if each.raddr)
 
 
