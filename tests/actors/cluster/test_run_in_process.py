@@ -94,8 +94,19 @@ CLASSES = {
 }
 
 
-def run(config: WorkloadConfig, faults: str = "") -> tuple[RunMetrics, LiveMetrics]:
-    live, load_s = LiveMetrics(), 1.5
+class WatchedMetrics(LiveMetrics):
+    """Keeps the highest throughput, because the last sample may follow the end of the load."""
+
+    highest_rps = 0.0
+
+    def record(self, *sample: Any) -> None:
+        super().record(*sample)
+        if update := self.latest(models_cpu=False):
+            self.highest_rps = max(self.highest_rps, update.throughput_rps)
+
+
+def run(config: WorkloadConfig, faults: str = "") -> tuple[RunMetrics, WatchedMetrics]:
+    live, load_s = WatchedMetrics(), 1.5
 
     async def test() -> RunMetrics:
         async with Cluster(config, placement.DEFAULT_PLACEMENT, "a run", None, CLASSES) as cluster:
@@ -119,9 +130,9 @@ def test_a_run_returns_metrics_of_all_actors_and_updates_live_metrics() -> None:
     assert len(metrics.actor_metrics) == 3 + 3 + 2
     assert all(table.completed.sum() > 0 for table in metrics.latencies.values())
     assert not metrics.service_times
+    assert live.highest_rps > 0
     update = live.latest(models_cpu=False)
     assert update is not None
-    assert update.throughput_rps > 0
     assert list(update.hosts) == [0, 1, 2]
     assert [host["leads"] for host in update.hosts.values()] == [1, 0, 0]
     assert list(update.nodes) == [NodeId("replica", host) for host in range(3)]

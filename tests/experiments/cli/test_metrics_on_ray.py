@@ -123,9 +123,18 @@ def test_the_metrics_at_rays_endpoint_match_the_results(observed: Observed) -> N
     assert views.keys() == {"0", "1", "2"}
     for host, view in views.items():
         assert view in set(replicas[replicas["host"] == int(host)]["view"])
-    for name in ("paxoscope_throughput_rps", "paxoscope_cpu_cores"):
-        assert all(value > 0 for _, value in series[name]), name
+    assert all(cores > 0 for _, cores in series["paxoscope_cpu_cores"])
     assert len(series["paxoscope_network_bytes_per_second"]) == 6
+
+    # The exported throughput is a mean over the latest bins of the one client actor.
+    ((_, throughput_rps),) = series["paxoscope_throughput_rps"]
+    client = counters[counters["role"] == "client_actor"]
+    bins_rps = client["completed"] / client["time_s"].diff()
+    assert throughput_rps <= bins_rps.max() * 1.001
+    # If the run was slow to end, those bins follow the load, and may not be stored. Live counts
+    # omit the open bin, and the last bin never closes.
+    load_has_ended = answered >= latency[latency["bin"] < latency["bin"].max()]["count"].sum()
+    assert throughput_rps >= bins_rps.min() * 0.999 or load_has_ended
 
 
 @pytest.mark.long
