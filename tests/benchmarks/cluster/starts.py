@@ -24,6 +24,7 @@ from pathlib import Path
 
 import psutil
 import pytest
+import ray
 import ray.util
 from msgspec.structs import replace
 from ray._private.state import actors  # The public list needs Ray's dashboard.
@@ -34,9 +35,6 @@ from experiments.suite.run_config import RunConfig
 
 SETTLED_AFTER = 10
 """Repetitions after which Ray has created everything that it keeps, such as idle workers."""
-
-LATE_CONNECTIONS = 2
-"""Ray opens these between the driver and its raylet once, after about 100 repetitions."""
 
 MEMORY_GROWTH_MAX = 1.05
 """Ray and Python fill some bounded buffers."""
@@ -52,12 +50,11 @@ def count_resources() -> Counter[str]:
     driver = psutil.Process()
     family = [driver, *driver.children(recursive=True)]
     groups = ray.util.placement_group_table().values()
-    late_connections = min(_raylet_connections(driver), LATE_CONNECTIONS)
     return Counter(
         {
             "processes": len(family),
             "ports": len(set(_listening_ports(family))),
-            "open files of the driver": driver.num_fds() - late_connections,
+            "open files of the driver": driver.num_fds(),
             # Threads of Ray and gRPC are in pools, whose size depends on the load of the machine.
             "Python threads of the driver": threading.active_count(),
             "actors that are not dead": sum(
@@ -72,15 +69,6 @@ def count_resources() -> Counter[str]:
             ),
         }
     )
-
-
-def _raylet_connections(driver: psutil.Process) -> int:
-    ports = set()
-    for child in driver.children():
-        with suppress(psutil.NoSuchProcess):
-            if child.name() == "raylet":
-                ports |= {each.laddr.port for each in child.net_connections("tcp")}
-    return sum(each.raddr.port in ports for each in driver.net_connections("tcp") if each.raddr)
 
 
 def _listening_ports(family: list[psutil.Process]) -> Iterator[int]:
@@ -145,6 +133,9 @@ def main() -> int:
     points = [replace(run.config, clients=100 + number) for number in range(options.count)]
     with _own_temporary_folder(), RayBackend() as backend:
         overheads_s = [overhead_s(backend, each) for each in points[:SETTLED_AFTER]]
+        # The first use of the object store opens two sockets between the driver and its raylet.
+        # They would count as a leak if they opened later, for the large result of many clients.
+        ray.put(None)
         before, before_mb = settled_resources(), actor_memory_mb()
         overheads_s += [overhead_s(backend, each) for each in points[SETTLED_AFTER:]]
         after, after_mb = settled_resources(), actor_memory_mb()
