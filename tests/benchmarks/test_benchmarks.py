@@ -12,6 +12,7 @@ import pytest
 
 from actors.protocols.config import WorkloadConfig
 from actors.services.trace_file import read_trace
+from experiments.storage import store
 from tests import benchmarks
 from tests.benchmarks import (
     history_files,
@@ -121,3 +122,12 @@ def test_time_between_runs_excludes_the_runs() -> None:
     runs = pd.DataFrame({"started_at": began, "wall_s": [9.0, 4.0, 3.0]})
     assert submit._between_s(runs) == pytest.approx((1 + 1) / 2)
     assert math.isnan(submit._between_s(runs[:1]))
+
+
+def test_simulated_runs_give_no_overhead_figures(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    runs = pd.DataFrame({"started_at": ["2026-01-02T03:04:05+00:00"], "backend": ["simulation"]})
+    monkeypatch.setattr(store, "read_runs", lambda _: runs)
+    submit._print_overhead(Path("simulated"))
+    assert not re.search(r"nan|\d", capsys.readouterr().out)

@@ -52,6 +52,9 @@ def _submit(first: Head, suite: str, out: Path) -> None:
 def _print_overhead(folder: Path) -> None:
     runs = store.read_runs(folder).sort_values("started_at")
     runs = runs[runs["backend"] != "simulation"]  # Simulations overlap, and start no actors.
+    if runs.empty:
+        print("no runs on Ray, so there is no overhead to measure")
+        return
     model_s = runs["warmup_s"] + runs["duration_s"] + runs["cooldown_s"]
     overhead_s = runs["wall_s"] - model_s * runs["dilation"]
     overhead_s = overhead_s.iloc[1:] if len(runs) > 1 else overhead_s
