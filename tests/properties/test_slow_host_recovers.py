@@ -7,6 +7,7 @@ from msgspec.structs import replace
 
 from actors.protocols.registry import PROTOCOLS, replicated_protocols
 from tests.properties.drawn import Draw, Settings
+from tests.support.simulated import point
 from tests.support.watched_system import Watched, WatchedSystem
 
 CAPACITY_RPS = 50
@@ -49,6 +50,16 @@ def drawn_settings(draw: Draw) -> Settings:
     }
 
 
+def with_enough_window(settings: Settings) -> Settings:
+    """Double the window of a protocol with relays, which add a round trip.
+
+    If the window limits the throughput, any disturbance can shift the order in which messages meet
+    on the links, and so change the throughput for good.
+    """
+    relays = PROTOCOLS.find(settings["protocol"]).relays(point(**settings).workload_config())
+    return settings | {"window": 2 * settings["window"]} if relays else settings
+
+
 def lag_bound_batches(settings: Settings) -> float:
     """Return the bound of "Lagging replicas" in docs/internals/log.md."""
     if settings["lagging_replicas"] != "wait":
@@ -65,7 +76,7 @@ def periods(system: WatchedSystem) -> Iterator[Watched]:
 @pytest.mark.system
 def test_lag_stays_bounded_and_a_repair_restores_the_throughput(draw: Draw) -> None:
     resource, host, share = draw.choice([*RESOURCES]), draw.randrange(3), draw.choice((0.3, 0.5))
-    settings = drawn_settings(draw) | RESOURCES[resource]
+    settings = with_enough_window(drawn_settings(draw) | RESOURCES[resource])
     assert_recovers(settings, resource, host, share, down_s=draw.choice((0, 1, 6)))
 
 
@@ -75,6 +86,13 @@ def test_checkpoints_leave_a_restarted_host_time_to_catch_up() -> None:
     settings = {"protocol": "sraft", "replicas": 3, "groups": 1, "clients": 60, "seed": 913}
     settings |= BASE | RESOURCES["disk"] | {"lagging_replicas": "wait"}
     assert_recovers(settings, "disk", host=1, share=0.5, down_s=6)
+
+
+@pytest.mark.long
+def test_relays_fill_a_repaired_link_again() -> None:
+    settings = {"protocol": "pigpaxos", "replicas": 3, "groups": 1, "clients": 60, "seed": 380}
+    settings |= BASE | RESOURCES["link"] | {"lagging_replicas": "wait", "crash_model": "epoch"}
+    assert_recovers(with_enough_window(settings), "link", host=2, share=0.3, down_s=1)
 
 
 def assert_recovers(
