@@ -37,9 +37,8 @@ from experiments.storage import RUNS_FILE, ResultsError, progress_file, read_not
 from experiments.storage.atomic_files import link_out
 from experiments.storage.progress_file import JOB_FILE, PROGRESS_FILE, Progress
 from experiments.storage.reproduction_files import SCORECARD
-from experiments.suite import FIGURES, RunConfig
-from experiments.suite.revisions import former_values
-from experiments.suite.run_config import NEW_SETTINGS
+from experiments.suite import FIGURES
+from experiments.suite.revisions import NEW_SETTINGS, former_values
 
 if TYPE_CHECKING:  # It imports Ray, which only a dashboard with a cluster needs.
     from dashboards.app.cluster.connection import ClusterConnection
@@ -408,16 +407,14 @@ def _point_ids(folder: str, table: pd.DataFrame) -> list[str]:
 
     The id is a hash of the folder's name and the point's settings. Links contain it, so it must not
     depend on the machine or the release. Therefore a setting that was added after the first release
-    enters the hash only if it differs from the value that older runs implicitly had. That value is
-    the default, except for the `former_values`.
+    enters the hash only if it differs from the value that older runs implicitly had.
     """
-    defaults = {key: getattr(RunConfig(), key) for key in NEW_SETTINGS}
     old_keys = [key for key in POINT if key not in NEW_SETTINGS]
     keys = [*old_keys, *NEW_SETTINGS]
     ids = []
     for row in rows_of(table, keys):
         settings = dict(zip(keys, row, strict=True))
-        former = defaults | former_values(settings)
+        former = former_values(settings)
         old_values = tuple(settings[key] for key in old_keys)
         changed = [(key, settings[key]) for key in NEW_SETTINGS if settings[key] != former[key]]
         identity = repr((folder, old_values, *changed))

@@ -10,6 +10,7 @@ placeholders, so that they match any choice.
 import math
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from itertools import product
 from pathlib import Path
 
 import msgspec
@@ -24,15 +25,8 @@ from experiments.schema.rows import runs_in
 from experiments.storage import store
 from experiments.suite import AUTO, Suite
 from experiments.suite.defaults import default_settings
-from experiments.suite.derived import DERIVED, FOLLOWERS, SOURCES
-from experiments.suite.revisions import (
-    BALANCED_SINCE,
-    MEASURED_SINCE,
-    PER_LOAD_SINCE,
-    PLANNED_SINCE,
-    SEQUENTIAL_SINCE,
-    options_today,
-)
+from experiments.suite.derived import DERIVED, SOURCES
+from experiments.suite.revisions import FORMER_SOURCES, former_values
 from experiments.suite.run_config import NAMES, WINDOWS, config_of, has_peak
 
 
@@ -100,22 +94,20 @@ def _possible_values(suite: Suite, case: str, *names: str) -> Mapping[str, Seque
     if case not in cases:
         return {}
     chosen_by_search = [CHOSEN, AUTO] if suite.searches_peaks else []
-    values = {key: [value, *chosen_by_search] for key, value in default_settings(*names).items()}
-    if suite.revision >= PLANNED_SINCE:
-        values |= {key: [CHOSEN] for key in WINDOWS}
-    if suite.revision >= PER_LOAD_SINCE:
-        values["clients"].append(CHOSEN)  # A planned pool.
-    if suite.revision >= MEASURED_SINCE:
-        unfollowed = FOLLOWERS.values() if suite.revision < SEQUENTIAL_SINCE else ()
-        values |= {key: [*values[key], AUTO] for key in DERIVED if key not in unfollowed}
-    if suite.revision < BALANCED_SINCE:
-        values["group_leaders"].append("sticky")  # Implied by older suites, which lack it.
+    rules = suite.rules
+    defaults = default_settings(*names, revision=suite.revision)
+    values = {key: [value, *chosen_by_search] for key, value in defaults.items()}
+    # Only open loops have their clients planned, so that default remains possible.
+    values |= {key: [CHOSEN] if key in WINDOWS else [*values[key], CHOSEN] for key in rules.planned}
+    values |= {key: [*values[key], AUTO] for key in rules.derived}
     # A value in the suite replaces the default. A case overrides an axis, and an axis the base.
     given = {**suite.base, "case": case, "tuned": suite.searches_peaks, **cases[case]}
     values |= {key: [value] for key, value in given.items()}
     values |= {key: list(axis) for key, axis in suite.axes.items() if key not in cases[case]}
-    if suite.revision < SEQUENTIAL_SINCE and not suite.values_of("execution_threads", case):
-        values["execution_threads"] = values["modelled_cores"]
+    sources = product(*(values[key] for key in FORMER_SOURCES))
+    former = [former_values(dict(zip(FORMER_SOURCES, each, strict=True))) for each in sources]
+    for key in rules.lacked:
+        values[key] = suite.values_of(key, case) or [each[key] for each in former]
     if suite.load:
         values["arrival_rate_rps"].append(0.0)  # The peaks.
     for delay in DELAYS:
@@ -124,8 +116,6 @@ def _possible_values(suite: Suite, case: str, *names: str) -> Mapping[str, Seque
     # An older suite may spell its options differently from the table of runs, so accept both.
     # Only Raft's options have changed, so all are translated as if they were Raft's.
     options_as_written = values.get("protocol_options", [])
-    current_options = [
-        options_today("raft", str(options), suite.revision) for options in options_as_written
-    ]
+    current_options = [rules.options_today("raft", str(each)) for each in options_as_written]
     values["protocol_options"] = options_as_written + current_options
     return values

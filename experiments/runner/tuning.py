@@ -35,7 +35,6 @@ from experiments.schema.validity import is_valid_run
 from experiments.storage.store import ResultsWriter
 from experiments.suite import RunSpec, Suite, repeats
 from experiments.suite.derived import FOLLOWERS
-from experiments.suite.revisions import SEQUENTIAL_SINCE
 from experiments.suite.run_config import RunConfig, Value
 
 SEED = 1
@@ -169,8 +168,8 @@ def _with_dissemination_axes(suite: Suite) -> Suite:
     if not find_protocol(next(suite.points()).protocol).orders_ids:
         return suite
     renamed = {"window": "dissemination_window"}
-    if suite.revision < SEQUENTIAL_SINCE:  # A stored search continues with the axes that it had.
-        renamed |= FOLLOWERS
+    # A search from before the batch settings had followers continues with the axes that it had.
+    renamed |= {key: new for key, new in FOLLOWERS.items() if new not in suite.rules.derived}
     renamed = {key: new for key, new in renamed.items() if new not in suite.axes}
     axes = {renamed.get(key, key): values for key, values in suite.axes.items()}
     return replace(suite, axes=axes)

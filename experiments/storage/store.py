@@ -71,17 +71,17 @@ from experiments.storage.table_files import (
 )
 from experiments.suite import Suite
 from experiments.suite.revisions import (
-    ADDED_SINCE,
+    BEFORE_ADDED,
     FORMER_SOURCES,
     RAFT_PROTOCOLS,
     REVISION,
     SUITE_DIGEST,
     former_values,
-    options_today,
+    revision_of,
     unless_stated,
     upgraded,
 )
-from experiments.suite.run_config import ADDED_SETTINGS, RunConfig
+from experiments.suite.run_config import RunConfig
 
 RUNS_FILE = "runs.parquet"
 SUITE_FILE = "suite.toml"
@@ -111,7 +111,7 @@ _COLUMNS_OF_ALL_RELEASES = (
 )  # fmt: skip
 
 ADDED_COLUMNS = {
-    **{key: getattr(RunConfig(), key) for key in ADDED_SETTINGS},
+    **{key: BEFORE_ADDED[key] for key in RunConfig.__struct_fields__ if key in BEFORE_ADDED},
     **{key: math.nan for key in (*MEASURES, *DIAGNOSTICS) if key not in _COLUMNS_OF_ALL_RELEASES},
     **dict.fromkeys(("checksums", "own_digests", "system_version"), ""),
     **dict.fromkeys(("outage", "frequent_error", "undecided", "uneven_leaders"), ""),
@@ -232,13 +232,12 @@ def _fill_added_columns(table: pd.DataFrame) -> pd.DataFrame:
 
 def _with_former_values(table: pd.DataFrame) -> pd.DataFrame:
     """Return runs whose later settings describe how the release of each run behaved."""
-    for key, since in ADDED_SINCE.items():
-        is_older = table["revision"] < since
-        if is_older.any():
-            former = [
-                former_values(run)[key] for run in table[list(FORMER_SOURCES)].to_dict("records")
-            ]
-            table[key] = table[key].mask(is_older, former).astype(type(former[0]))
+    for number in table["revision"].unique():
+        runs = table.loc[table["revision"] == number, list(FORMER_SOURCES)]
+        for key in revision_of(number).lacked:
+            former = [former_values(run)[key] for run in runs.to_dict("records")]
+            table.loc[runs.index, key] = former
+            table[key] = table[key].astype(type(former[0]))
     return table
 
 
@@ -273,11 +272,11 @@ def _current_options(table: pd.DataFrame) -> list[str]:
     spelled out. But if the table has only old runs of Raft, their empty options stay empty.
     Otherwise they would no longer match the runs of other protocols, whose options are empty.
     """
-    has_newer_raft = (table.loc[table["protocol"].isin(RAFT_PROTOCOLS), "revision"] > 0).any()
-    runs = table[["protocol", "protocol_options", "revision"]].values
+    of_raft = table.loc[table["protocol"].isin(RAFT_PROTOCOLS), "revision"].unique()
+    has_newer_raft = any(revision_of(number).has_random_elections for number in of_raft)
     return [
-        options_today(protocol, options, revision) if has_newer_raft or options else options
-        for protocol, options, revision in runs
+        revision_of(number).options_today(protocol, options) if has_newer_raft or options else ""
+        for protocol, options, number in table[["protocol", "protocol_options", "revision"]].values
     ]
 
 

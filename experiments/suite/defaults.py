@@ -1,18 +1,19 @@
 """The default of each setting, which depends on the presets that a run has."""
 
 from collections.abc import Mapping
+from contextlib import suppress
 from functools import cache
 from typing import Any
 
 import msgspec
+from msgspec.structs import asdict
 
-from experiments.suite.definition import Suite
-from experiments.suite.revisions import MEASURED_SINCE
-from experiments.suite.run_config import IMPLIED, NAMES, RunConfig, implied
+from experiments.suite.revisions import REVISION, revision_of
+from experiments.suite.run_config import IMPLIED, WINDOWS, RunConfig, implied
 
 
 @cache
-def default_settings(*names: str) -> Mapping[str, Any]:
+def default_settings(*names: str, revision: int = REVISION) -> Mapping[str, Any]:
     """Return the default of each setting, given the names of a profile, a workload and a disk.
 
     These three settings, `IMPLIED`, are presets: each changes the defaults of several others.
@@ -21,12 +22,8 @@ def default_settings(*names: str) -> Mapping[str, Any]:
     Derived defaults are left out, because they depend on more than the presets.
     """
     chosen: dict[str, Any] = dict(zip(IMPLIED, names, strict=False))
-    try:
-        # An older revision derives no defaults, but it would execute on all cores.
-        threads = implied(chosen).get("execution_threads", RunConfig().execution_threads)
-        base = chosen | {"execution_threads": threads}
-        config = next(Suite(name="defaults", base=base, revision=MEASURED_SINCE - 1).points())
-    except (KeyError, ValueError):  # The name is from another version.
-        config = RunConfig()
-    global_defaults = {name: getattr(RunConfig(), name) for name in NAMES}
-    return msgspec.structs.asdict(config) | global_defaults
+    config = RunConfig(**revision_of(revision).defaults)
+    with suppress(KeyError, ValueError):  # The name may be from another version.
+        settings = asdict(config) | implied(chosen) | {"planned": " ".join(WINDOWS)}
+        config = msgspec.convert(settings, RunConfig)
+    return asdict(config)

@@ -17,20 +17,9 @@ from msgspec.structs import asdict, replace
 
 from actors.systems.registry import find_protocol, is_system
 from experiments.suite.derived import FOLLOWERS, SOURCES, derived_defaults, followers_of
-from experiments.suite.revisions import (
-    ADDED_SINCE,
-    MEASURED_SINCE,
-    PER_LOAD_SINCE,
-    PLANNED_SINCE,
-    REVISION,
-    SEQUENTIAL_SINCE,
-    former_values,
-    with_defaults_of,
-)
+from experiments.suite.revisions import REVISION, Revision, former_values, revision_of
 from experiments.suite.run_config import (
-    PLANNABLE,
     WINDOW_ERROR_MAX,
-    WINDOWS,
     RunConfig,
     RunLength,
     Value,
@@ -69,8 +58,8 @@ def split_description(description: str) -> tuple[str, str]:
     return summary, " ".join(introduction.split())
 
 
-def _with_derived_defaults(config: RunConfig, stated: Collection[str]) -> RunConfig:
-    """Apply the derived defaults that the suite leaves open and that the protocol supports.
+def _with_derived_defaults(config: RunConfig, keys: Collection[str]) -> RunConfig:
+    """Apply the derived defaults of some settings, as far as the protocol supports them.
 
     `FOLLOWERS` are left out: they count as given, so that a search leaves them alone.
     """
@@ -80,7 +69,7 @@ def _with_derived_defaults(config: RunConfig, stated: Collection[str]) -> RunCon
         protocol = find_protocol(config.protocol)
         if defaults["crash_model"] not in protocol.crash_models or not protocol.is_replicated:
             del defaults["crash_model"]
-    return replace(config, **{key: value for key, value in defaults.items() if key not in stated})
+    return replace(config, **{key: value for key, value in defaults.items() if key in keys})
 
 
 class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -133,6 +122,11 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
             raise ValueError("`pairing` must be in_turn with `peak`, `load` or `precision`")
 
     @property
+    def rules(self) -> Revision:
+        """The record of its `revision`, which fills in the settings that it leaves open."""
+        return revision_of(self.revision)
+
+    @property
     def searches_peaks(self) -> bool:
         """Whether it begins with a search for the peak throughput of each point."""
         return self.peak or self.load == AUTO
@@ -180,31 +174,30 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
             axes = {key: self.axes[key] for key in self.axes if key not in settings_of_case}
             for values in itertools.product(*axes.values()):
                 settings = self.base | dict(zip(axes, values, strict=True)) | settings_of_case
-                if self.revision >= SEQUENTIAL_SINCE:
-                    settings = followers_of(settings) | settings
+                settings = followers_of(settings, self.rules.derived) | settings
                 yield self._configure_point(case, settings), frozenset(settings)
 
     def _configure_point(self, case: str, settings: dict[str, Value]) -> RunConfig:
         """Return the given settings of a point, with the defaults that apply in this suite."""
         # A name such as a `profile` implies other settings. Those that are given take precedence.
         stated = implied(settings) | settings | {"case": case}
-        config = msgspec.convert(stated, RunConfig)
-        if self.revision >= MEASURED_SINCE:
-            config = _with_derived_defaults(config, stated)
+        rules = self.rules
+        config = msgspec.convert({**rules.defaults, **stated}, RunConfig)
+        config = _with_derived_defaults(config, rules.derived - stated.keys())
 
         if "run_length" not in settings:
             config = replace(config, run_length=self._default_run_length(config, settings))
         if self._is_planned(config):
             has_pool = config.arrival_rate_rps and not is_system(config.protocol)
-            keys = PLANNABLE if has_pool and self.revision >= PER_LOAD_SINCE else WINDOWS
+            keys = [key for key in rules.planned if has_pool or key != "clients"]
             config = replace(config, planned=" ".join(key for key in keys if key not in settings))
 
         # A suite of an older revision keeps the defaults that it had then.
-        options = with_defaults_of(self.revision, config.protocol, config.protocol_options)
+        options = rules.options(config.protocol, config.protocol_options)
         config = replace(config, protocol_options=options)
-        if lacked := [key for key, since in ADDED_SINCE.items() if self.revision < since]:
+        if lacked := rules.lacked - stated.keys():
             former = former_values(asdict(config))
-            config = replace(config, **{key: former[key] for key in lacked if key not in stated})
+            config = replace(config, **{key: former[key] for key in lacked})
 
         # The digests of the user's own files make a run with changed code a different run.
         return replace(config, own_files=digest_own_files(config))
@@ -212,7 +205,7 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     def _is_planned(self, config: RunConfig) -> bool:
         """Return whether the planner, rather than a search, chooses what a point leaves unset."""
         is_searched = self.searches_peaks and not config.faults
-        return self.revision >= PLANNED_SINCE and not is_searched
+        return bool(self.rules.planned) and not is_searched
 
     def _default_run_length(self, config: RunConfig, given: Collection[str]) -> RunLength:
         """Return when a run ends. Ending early adds an error, which a precision must allow."""

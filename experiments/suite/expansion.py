@@ -15,7 +15,7 @@ from actors.notation.formatting import format_value
 from actors.protocols.clients.regions import normal_form
 from actors.protocols.traits import Trait
 from experiments.suite.definition import Suite
-from experiments.suite.revisions import options_today
+from experiments.suite.revisions import revision_of
 from experiments.suite.run_config import SEEDS, RunConfig, config_of, identity, settings_with
 
 DEFAULT_POINT_KEYS = ("protocol", "replicas", "clients")
@@ -76,7 +76,7 @@ def run_of(suite: Suite, point: RunConfig, repeat: int = 0) -> RunSpec:
 def run_id_of(row: Mapping[str, Any]) -> str:
     """Return the id that this version gives to a stored run, which an older one may have stored."""
     config = replace(config_of(row), regions=normal_form(row["regions"]))
-    options = options_today(config.protocol, config.protocol_options, row["revision"])
+    options = revision_of(row["revision"]).options_today(config.protocol, config.protocol_options)
     config = replace(config, own_files=row["own_digests"], protocol_options=options)
     return _digest([row["suite"], identity(config), row["repeat"]])
 

@@ -2,16 +2,15 @@
 
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.traits import Trait
-from experiments.suite.revisions import elects_in_turn
+from experiments.suite.revisions import BEFORE_ADDED, REVISION, elects_in_turn, revision_of
 from experiments.suite.run_config import RunConfig, settings_with
 
-_DEFAULTS_WITHOUT_RANDOMNESS = {
-    key: getattr(RunConfig(), key) for key in settings_with(Trait.RANDOM)
-}
-"""The settings that can make a run random, each with its deterministic default."""
+_DETERMINISTIC = RunConfig(**BEFORE_ADDED, service="null", arrival_rate_rps=0.0)
+_WITHOUT_RANDOMNESS = {key: getattr(_DETERMINISTIC, key) for key in settings_with(Trait.RANDOM)}
+"""The settings that can make a run random, each with its deterministic value."""
 
 
-def is_random(config: RunConfig, leader_changes: float = 0) -> bool:
+def is_random(config: RunConfig, leader_changes: float = 0, revision: int = REVISION) -> bool:
     """Return whether repeats with other seeds can have other results.
 
     The random election timeouts of Raft matter once a run has had `leader_changes`. After a fault,
@@ -21,11 +20,11 @@ def is_random(config: RunConfig, leader_changes: float = 0) -> bool:
     protocol = PROTOCOLS.built_in().get(config.protocol)
     if protocol is None:
         return True
-    is_raft = protocol.specification == "raft"
-    has_random_timeouts = is_raft and not elects_in_turn(config.protocol_options)
+    can_be_random = protocol.specification == "raft" and revision_of(revision).has_random_elections
+    has_random_timeouts = can_be_random and not elects_in_turn(config.protocol_options)
     return (
         config.backend != "simulation"
-        or any(getattr(config, key) != value for key, value in _DEFAULTS_WITHOUT_RANDOMNESS.items())
+        or any(getattr(config, key) != value for key, value in _WITHOUT_RANDOMNESS.items())
         # A disk that is not modelled takes a random time from 0 to 2 ms to sync.
         or (config.crash_model != "crash_stop" and not config.models_disk)
         or ".." in config.faults  # A fault at a random time, as in "1..2 kill host 0".

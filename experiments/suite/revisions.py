@@ -1,7 +1,7 @@
 """Keeps old results and suites readable after the meaning of a setting has changed.
 
-Every stored run and suite carries a *revision*. The functions here translate its settings into
-those that describe the same run today.
+Every stored run and suite carries the number of a `Revision`. Nothing here reads today's defaults,
+so changing a default cannot change what a stored run means.
 
 Revision 1 changed the option `elections` of the Raft protocols. There are three election rules:
 
@@ -11,89 +11,101 @@ Revision 1 changed the option `elections` of the Raft protocols. There are three
     replicas become candidates in turn, and voters        `published`     `refusing_in_turn`, which
       refuse a candidate with an older log                                only labels old results
     random timeouts, as in the Raft paper                 did not exist   `published`, the default
-
-Revision 2 added the setting `group_leaders`. After a fault, the leadership of a group either
-returns to its first host ("balanced", the default), or stays with the host that was elected
-("sticky"). Before that revision, it always stayed.
-
-Revision 3 plans the windows that a suite does not set, which had been 2. And a simulation without a
-set length runs until it converges, instead of for 7.3 seconds.
-
-Revision 4 derives defaults from other settings (`derived.py`): a modelled disk makes the log
-durable, and each region has clients. Windows and lengths that are not set are measured.
-
-Revision 5 sizes the client pool of an open loop, which had been 1,000. And the loads below a peak
-get their own windows, instead of the peak's.
-
-Revision 6 executes the requests of a group in one thread, instead of on all modelled cores. And the
-dissemination batches follow `batch_bytes_max` and `batch_delay_ms`, which had left them alone.
-
-The module also lists which settings each release had. Older results lack the later settings.
 """
 
 import re
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, NamedTuple
 
 from actors.protocols.config import GroupLeaders
+from experiments.suite.derived import DERIVED
 
-REVISION = 6
+
+class Revision(NamedTuple):
+    """How a suite fills in the settings that it leaves open. The field defaults are today's."""
+
+    number: int
+    defaults: Mapping[str, Any] = {}
+    """The defaults that differ from `RunConfig`'s. Presets take precedence."""
+    lacked: tuple[str, ...] = ()
+    """The settings that did not exist yet, and get their `former_values`."""
+    derived: tuple[str, ...] = DERIVED
+    """The settings whose default follows from other settings."""
+    planned: tuple[str, ...] = ("window", "dissemination_window", "clients")
+    """The settings that the planner chooses. Without any, it does not choose run lengths either."""
+    plans_below_peak: bool = True
+    """Whether the loads below a peak get their own windows, instead of the peak's."""
+    awaits_p99: bool = True
+    """Whether a run without a fixed length also waits for a narrow p99 interval."""
+    has_random_elections: bool = True
+    """Whether Raft can use random timeouts."""
+
+    def options(self, protocol: str, options: str) -> str:
+        """Return a suite's `protocol_options`, with the defaults added where today's differ."""
+        if self.has_random_elections or protocol not in RAFT_PROTOCOLS or "elections=" in options:
+            return options
+        return f"{_HELPED} {options}".strip()
+
+    def options_today(self, protocol: str, options: str) -> str:
+        """Translate the `protocol_options` of a stored run into those that describe it today."""
+        if self.has_random_elections or protocol not in RAFT_PROTOCOLS:
+            return options
+        return self.options(protocol, options).replace(_PUBLISHED, FORMER_PUBLISHED)
+
+    def continued_by(self, number: int) -> int:
+        """Return the revision with which a suite of revision `number` adds to such a folder."""
+        return min(number, max(self.number, _R2.number))  # Run ids cover the earlier changes.
+
+
+# Each revision states how it differs from its successor.
+_R6 = Revision(6)
+_R5 = _R6._replace(
+    number=5,
+    lacked=("execution_threads",),
+    derived=("crash_model", "client_actors", "network_delay_ms"),
+)
+_R4 = _R5._replace(number=4, planned=("window", "dissemination_window"), plans_below_peak=False)
+_R3 = _R4._replace(number=3, derived=(), awaits_p99=False)
+_R2 = _R3._replace(number=2, planned=())
+_R1 = _R2._replace(number=1, lacked=(*_R2.lacked, "group_leaders"))
+_R0 = _R1._replace(number=0, has_random_elections=False)
+REVISIONS = (_R0, _R1, _R2, _R3, _R4, _R5, _R6)
+
+REVISION = REVISIONS[-1].number
 """The current revision. It grows whenever the same settings come to describe a different run."""
 
-BALANCED_SINCE = 2
-"""The first revision that has the setting `group_leaders`, with its default "balanced"."""
+PLANNED_SINCE = _R3.number
+MEASURED_SINCE = _R4.number
 
-PLANNED_SINCE = 3
-"""The first revision in which windows and lengths that are not set depend on the run."""
+BEFORE_ADDED: Mapping[str, Any] = {
+    # Release 0.1.0.
+    "protocol_options": "", "regions": "", "workload": "none", "kv_reads": "get",
+    "kv_writes": "mixed", "kv_zipf_skew": 0.0, "kv_conflict_fraction": 0.0, "kv_trace": "",
+    "kv_value_sizes": "fixed", "jitter_ms": 0.0, "loss_fraction": 0.0, "reads_from": "log",
+    # Later releases. Dashboard links depend on this order, so append new settings.
+    "kv_popular_keys": "adjacent", "own_files": "", "run_length": "fixed", "client_groups": 32,
+    "disk": "none", "disk_sync_ms": 0.0, "disk_mb_s": 0.0, "tuned": "", "peak_role": "",
+    "packet_header_bytes": 0.0, "overhead_bytes_per_message": 0.0,
+    "overhead_bytes_per_client_request": 0.0, "overhead_bytes_per_reply": 0.0,
+    "overhead_bytes_per_replicated_request": 0.0, "ack_bytes_per_replicated_request": 0.0,
+    "cpu_us_per_replicated_request": 0.0, "groups": 1, "group_replicas": 0, "execution_threads": 1,
+    "slow_hosts": "", "lagging_replicas": "leave_behind", "group_leaders": "balanced",
+    "hot_host_fraction": 0.0, "arrival_tick_ms": 0.05, "hosts_down": "", "pairing": "in_turn",
+    "planned": "",
+}  # fmt: skip
+"""The value that each setting had before it existed. Entries never change; see `former_values`."""
 
-MEASURED_SINCE = 4
-"""The first revision with derived defaults, and with windows chosen by pilot simulations."""
+NEW_SETTINGS = tuple(BEFORE_ADDED)[list(BEFORE_ADDED).index("kv_popular_keys") :]
+"""The settings that the first release lacked, so that its links to points do not contain them."""
 
-PER_LOAD_SINCE = 5
-"""The first revision that plans client pools, and the windows of the loads below a peak."""
-
-SEQUENTIAL_SINCE = 6
-"""The first revision with sequential execution, and with batch settings for every protocol."""
-
-ADDED_SINCE = {"group_leaders": BALANCED_SINCE, "execution_threads": SEQUENTIAL_SINCE}
-"""The revision that added each of the `former_values`."""
+BEFORE_PLANNED: Mapping[str, int] = {"window": 2, "dissemination_window": 2, "clients": 1000}
+"""The value of each setting before it was planned. In run ids, it stands for any planned value."""
 
 FORMER_SOURCES = ("groups", "faults", "modelled_cores")
 """The settings that `former_values` reads."""
 
 SUITE_DIGEST = "# digest of all lines above: "
 """Begins the last line of the suite in a result folder."""
-
-IN_EVERY_RESULT = (
-    "profile", "egress_mbit_s", "ingress_mbit_s", "network_delay_ms", "cpu_us_per_client_request",
-    "cpu_us_per_executed_request", "cpu_us_per_message", "cpu_ns_per_byte", "modelled_cores",
-    "dilation", "cores_per_host", "protocol", "replicas", "clients", "service", "accept_to",
-    "window", "batch_bytes_max", "batch_delay_ms", "dissemination_batch_bytes_max",
-    "dissemination_batch_delay_ms", "dissemination_window", "ack_delay_ms", "heartbeat_interval_ms",
-    "suspect_timeout_ms", "retransmit_timeout_ms", "catch_up_delay_ms", "fetch_delay_ms",
-    "pending_requests_max", "requests_per_frame_max", "execution_backlog_max", "frame_bytes_max",
-    "queue_bytes_max", "transport", "crash_model", "retained_log_bytes_max", "journal_bytes_max",
-    "client_actors", "request_bytes", "arrival_rate_rps", "client_timeout_ms", "kv_keys",
-    "kv_get_fraction", "seed", "warmup_s", "duration_s", "cooldown_s", "placement", "host_labels",
-    "client_labels", "case", "faults", "backend",
-)  # fmt: skip
-"""The settings that the format of results had from its beginning. This list never changes."""
-
-ADDED_BY_FIRST_RELEASE = (
-    "protocol_options", "regions", "workload", "kv_reads", "kv_writes", "kv_zipf_skew",
-    "kv_conflict_fraction", "kv_value_sizes", "kv_trace", "jitter_ms", "loss_fraction",
-    "reads_from",
-)  # fmt: skip
-"""The further settings of release 0.1.0. This list never changes either."""
-
-ADDED_BY_SECOND_RELEASE = (
-    "kv_popular_keys", "own_files", "run_length", "client_groups", "disk", "disk_sync_ms",
-    "disk_mb_s", "tuned", "peak_role", "packet_header_bytes", "overhead_bytes_per_message",
-    "overhead_bytes_per_client_request", "overhead_bytes_per_reply",
-    "overhead_bytes_per_replicated_request", "ack_bytes_per_replicated_request",
-    "cpu_us_per_replicated_request", "groups", "group_replicas",
-)  # fmt: skip
-"""The settings that release 0.2.0 added. Links into its dashboard depend on this order."""
 
 RAFT_PROTOCOLS = ("raft", "pigraft", "sraft")
 FORMER_PUBLISHED = "elections=refusing_in_turn"
@@ -108,12 +120,18 @@ change the ids of stored runs.
 """
 
 
+def revision_of(number: int) -> Revision:
+    """Return the revision with a number, or the current one for the number of a later release."""
+    return next((each for each in REVISIONS if number <= each.number), REVISIONS[-1])
+
+
 def former_values(settings: Mapping[Any, Any]) -> dict[str, Any]:
-    """Return the values that describe a run from before these settings, given its other settings.
+    """Return `BEFORE_ADDED` for a run. Two of the values depend on its other settings.
 
     The id of a run omits a setting that has the returned value, so old ids stay valid.
     """
     return {
+        **BEFORE_ADDED,
         "group_leaders": former_leaders(settings["groups"], settings["faults"]),
         "execution_threads": settings["modelled_cores"],
     }
@@ -139,35 +157,20 @@ def unless_stated(suite_text: str) -> dict[str, int]:
 
 
 def upgraded(suite: dict[str, Any]) -> dict[str, Any]:
-    """Return a stored suite with the current revision, if that describes the same runs.
+    """Return a stored suite with a later revision, if that describes the same runs.
 
     Settings that the user adds later, such as a disk, then get the current defaults.
     """
     # A profile can set a disk, too, so search the values as well as the keys.
     settings = repr([suite.get(table) for table in ("base", "axes", "cases")])
-    if suite.get("revision") == PLANNED_SINCE and not re.search("disk|regions", settings):
-        suite = suite | {"revision": MEASURED_SINCE}
+    if suite.get("revision") == 3 and not re.search("disk|regions", settings):
+        suite = suite | {"revision": 4}
     has_own_loads = suite.get("peak") or "arrival_rate_rps" in settings
-    if suite.get("revision") == MEASURED_SINCE and not has_own_loads:
-        suite = suite | {"revision": PER_LOAD_SINCE}
-    if suite.get("revision") == PER_LOAD_SINCE and not re.search("batch_|cores", settings):
-        suite = suite | {"revision": SEQUENTIAL_SINCE}
+    if suite.get("revision") == 4 and not has_own_loads:
+        suite = suite | {"revision": 5}
+    if suite.get("revision") == 5 and not re.search("batch_|cores", settings):
+        suite = suite | {"revision": 6}
     return suite
-
-
-def with_defaults_of(revision: int, protocol: str, options: str) -> str:
-    """Return `protocol_options`, with the defaults of a revision added where today's differ."""
-    if revision != 0 or protocol not in RAFT_PROTOCOLS or "elections=" in options:
-        return options
-    return f"{_HELPED} {options}".strip()
-
-
-def options_today(protocol: str, options: str, revision: int) -> str:
-    """Translate the `protocol_options` of a stored run into those that describe it today."""
-    options = with_defaults_of(revision, protocol, options)
-    if revision == 0 and protocol in RAFT_PROTOCOLS:
-        return options.replace(_PUBLISHED, FORMER_PUBLISHED)
-    return options
 
 
 def elects_in_turn(options: str) -> bool:

@@ -43,13 +43,7 @@ from experiments.errors import InputError
 from experiments.suite import profile_file, region_file, ycsb_file
 from experiments.suite.foreign_lists import as_sweep
 from experiments.suite.group_conflicts import group_conflicts
-from experiments.suite.revisions import (
-    ADDED_BY_FIRST_RELEASE,
-    ADDED_BY_SECOND_RELEASE,
-    IN_EVERY_RESULT,
-    former_values,
-    identifying_options,
-)
+from experiments.suite.revisions import BEFORE_PLANNED, former_values, identifying_options
 from experiments.suite.slow_host_conflicts import slow_host_conflicts
 from experiments.suite.system_conflicts import system_conflicts
 
@@ -207,24 +201,11 @@ SET_BY_PAXOSCOPE = ("own_files", "tuned", "planned", "peak_role")
 WINDOWS = ("window", "dissemination_window")
 """The settings that are planned for each run, unless its suite sets them."""
 
-PLANNABLE = (*WINDOWS, "clients")
+PLANNABLE = tuple(BEFORE_PLANNED)
 """The settings that `planned` may name. Only an open loop has its clients planned, as a pool."""
 
-UNPLANNED_WINDOWS: Mapping[str, Value] = {key: getattr(RunConfig(), key) for key in WINDOWS}
+UNPLANNED_WINDOWS: Mapping[str, Value] = {key: BEFORE_PLANNED[key] for key in WINDOWS}
 """The windows of a suite whose numbers must not change with the planner."""
-
-ADDED_SETTINGS = tuple(key for key in RunConfig.__struct_fields__ if key not in IN_EVERY_RESULT)
-"""Settings that older results of the same format do not have. Their runs had the default.
-
-The exceptions are the `former_values`.
-"""
-
-NEW_SETTINGS = tuple(
-    key
-    for key in dict.fromkeys([*ADDED_BY_SECOND_RELEASE, *ADDED_SETTINGS])
-    if key not in ADDED_BY_FIRST_RELEASE
-)
-"""The settings that the first release lacked, so that links to points do not contain them."""
 
 DECLARED = traits.declared(RunConfig)
 """The traits and the texts of each setting."""
@@ -265,18 +246,17 @@ def _implied_by(key: str, name: str) -> Mapping[str, Value]:
 
 
 def identity(config: RunConfig) -> dict[str, object]:
-    """Return the settings that identify a run: all but `ADDED_SETTINGS` with their former value.
+    """Return the settings that identify a run: all but those that have their `former_values`.
 
     A trace counts by its content, wherever it is. A planned window counts as such, whatever its
     value, so a finished run stays finished if the planner changes.
     """
     settings = msgspec.structs.asdict(config)
     settings["protocol_options"] = identifying_options(config.protocol, config.protocol_options)
-    former_defaults = RunConfig(**former_values(settings))
-    for key in ADDED_SETTINGS:
-        if settings[key] == getattr(former_defaults, key):
+    for key, former in former_values(settings).items():
+        if settings[key] == former:
             del settings[key]
-    settings |= {key: getattr(former_defaults, key) for key in config.planned.split()}
+    settings |= {key: BEFORE_PLANNED[key] for key in config.planned.split()}
     if config.own_files:  # This has the digest of the trace, so the path of the trace can go.
         settings.pop("kv_trace", None)
     return settings

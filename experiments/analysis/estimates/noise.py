@@ -27,7 +27,6 @@ from experiments.schema.measures import MEAN_LATENCY, THROUGHPUT
 from experiments.schema.rows import RunOrPoint, cell
 from experiments.schema.variants import Variant
 from experiments.suite.randomness import is_random
-from experiments.suite.revisions import options_today
 from experiments.suite.run_config import RunConfig, settings_with
 
 PRIOR_SHARE = 0.1
@@ -164,9 +163,8 @@ def were_random(runs: pd.DataFrame) -> "pd.Series[bool]":
 def _was_random(values: tuple[Any, ...], revision: int, has_new_leader: bool) -> bool:
     settings = dict(zip(_SETTINGS, values, strict=True))
     protocol = Variant.named(settings["protocol"]).protocol
-    options = options_today(protocol, settings["protocol_options"], revision)
-    config = RunConfig(**settings | {"protocol": protocol, "protocol_options": options})
-    return is_random(config, leader_changes=has_new_leader)
+    config = RunConfig(**settings | {"protocol": protocol})
+    return is_random(config, leader_changes=has_new_leader, revision=revision)
 
 
 def _log_distance(low: float, high: float) -> float:

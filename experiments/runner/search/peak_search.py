@@ -29,7 +29,6 @@ from experiments.storage import store
 from experiments.storage.store import ResultsWriter
 from experiments.storage.table_files import ResultsError, digests_of
 from experiments.suite import RunSpec, Suite, run_of
-from experiments.suite.revisions import PER_LOAD_SINCE
 from experiments.suite.run_config import UNPLANNED_WINDOWS, WINDOWS, RunConfig
 
 AFTER_FIRST_TRIAL = margins.TRIALS_MEAN - 1
@@ -105,7 +104,7 @@ class Search:
         rates = [row["throughput_rps"] for _, row in self.trials if is_valid_run(row)]
         most_rps = max(rates, default=math.nan)
         lower_loads = self._settings.lower_loads(peak, most_rps, self._suite.loads_below_peak)
-        below = _with_own_windows(peak) if self._suite.revision >= PER_LOAD_SINCE else peak
+        below = _with_own_windows(peak) if self._suite.rules.plans_below_peak else peak
         stored = self._stored.lower_loads(below)
         for clients in sorted({*prefer_stored(lower_loads, stored), *self._loads} - {peak.clients}):
             yield stored.get(clients) or self._settings.below(below, most_rps, clients)

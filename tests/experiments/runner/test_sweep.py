@@ -21,7 +21,8 @@ from experiments.storage import environment, store
 from experiments.storage.journal import Row
 from experiments.storage.store import CONFIGURATION_COLUMNS, FIRST_COLUMNS, ResultsWriter
 from experiments.suite import RunSpec, Suite, expand, load_suite
-from experiments.suite.run_config import NEW_SETTINGS, RunConfig
+from experiments.suite.revisions import NEW_SETTINGS
+from experiments.suite.run_config import RunConfig
 from tests.support.fake_backend import REQUESTS_PER_CLIENT_AND_BIN, FakeBackend, measured
 from tests.support.recorded_sweep import Recorder
 

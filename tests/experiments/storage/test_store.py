@@ -16,7 +16,8 @@ from experiments.storage import atomic_files, store
 from experiments.storage.store import ADDED_COLUMNS, ResultsWriter
 from experiments.storage.table_files import ResultsError, arrow, digests_of, encode
 from experiments.suite import Suite, expand, load_suite
-from experiments.suite.run_config import ADDED_SETTINGS, identity
+from experiments.suite.revisions import BEFORE_ADDED
+from experiments.suite.run_config import identity
 from tests.support.fake_backend import measured
 from tests.support.results.single_run import CONFIG, SUITE, row_of, tables
 
@@ -64,7 +65,7 @@ def test_results_from_before_a_column_was_added_have_its_default(tmp_path: Path)
         writer.save_run({k: v for k, v in row.items() if k not in ADDED_COLUMNS}, tables())
     assert store.read_runs(tmp_path)["regions"].tolist() == [""]
     settings = msgspec.structs.asdict(run.config)
-    before = {key: value for key, value in settings.items() if key not in ADDED_SETTINGS}
+    before = {key: value for key, value in settings.items() if key not in BEFORE_ADDED}
     assert identity(msgspec.structs.replace(run.config, planned="")) == before
     with ResultsWriter(tmp_path, SUITE) as writer:
         writer.save_run(row_of("b", regions="aws-2020"), tables())

@@ -12,9 +12,9 @@ from dashboards.figures.drawing.curves import split_into_curves
 from experiments.analysis.last_suite import is_of_last_suite
 from experiments.runner.sweep import pending_runs
 from experiments.storage import store
-from experiments.suite import load_suite
+from experiments.suite import Suite, load_suite, revisions
 from experiments.suite.expansion import expand, run_id_of
-from experiments.suite.revisions import BALANCED_SINCE, FORMER_PUBLISHED, REVISION
+from experiments.suite.revisions import FORMER_PUBLISHED, REVISION
 from tests import released
 from tests.properties import drawn
 
@@ -45,6 +45,25 @@ def test_older_runs_are_told_apart_from_newer_ones(tmp_path: Path) -> None:
     assert options == ["elections=helped", FORMER_PUBLISHED, "", "elections=published"]
 
 
+def test_a_former_default_yields_to_presets_and_stated_values(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    first, *later = revisions.REVISIONS
+    first = first._replace(defaults={"packet_header_bytes": 7.0})
+    monkeypatch.setattr(revisions, "REVISIONS", (first, *later))
+    suite = Suite(
+        name="older",
+        revision=0,
+        cases={"open": {}, "preset": {"profile": "tcp-1gbit"}, "set": {"packet_header_bytes": 9}},
+    )
+    assert [point.packet_header_bytes for point in suite.points()] == [7, 66, 9]
+
+
+def test_a_revision_of_a_later_release_reads_as_the_current_one() -> None:
+    numbers = [revisions.revision_of(number).number for number in range(REVISION + 2)]
+    assert numbers == [*range(REVISION + 1), REVISION]
+
+
 @pytest.mark.long
 def test_older_runs_with_groups_and_faults_had_sticky_leaders(tmp_path: Path) -> None:
     base = {"protocol": "raft", "network_delay_ms": 20, "clients": 3, "warmup_s": 0.2}
@@ -66,5 +85,5 @@ def test_older_runs_with_groups_and_faults_had_sticky_leaders(tmp_path: Path) ->
     assert is_of_last_suite(runs, tmp_path).all()
     with store.ResultsWriter(tmp_path, suite) as writer:
         assert pending_runs(suite, writer) == []
-        (again,) = pending_runs(replace(suite, revision=BALANCED_SINCE), writer)
+        (again,) = pending_runs(replace(suite, revision=2), writer)
     assert (again.config.groups, again.config.group_leaders) == (3, "balanced")

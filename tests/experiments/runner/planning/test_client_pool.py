@@ -9,7 +9,7 @@ from experiments.analysis.warnings.result_checks import group_by_rule
 from experiments.runner.planning.windows import with_planned_windows
 from experiments.schema.bottleneck import Bottleneck
 from experiments.suite import parse
-from experiments.suite.revisions import PER_LOAD_SINCE, upgraded
+from experiments.suite.revisions import upgraded
 
 WAN = {"backend": "simulation", "network_delay_ms": 50, "arrival_rate_rps": 20_000}
 
@@ -27,9 +27,9 @@ def test_a_given_pool_stays() -> None:
 
 
 def test_a_stored_suite_keeps_its_pool() -> None:
-    stored = {"name": "x", "revision": PER_LOAD_SINCE - 1, "base": WAN}
+    stored = {"name": "x", "revision": 4, "base": WAN}
     assert pool(parse(upgraded(stored))) == 1000
-    assert pool(replace(parse(stored), revision=PER_LOAD_SINCE)) > 1000
+    assert pool(replace(parse(stored), revision=5)) > 1000
 
 
 @pytest.mark.system
