@@ -157,6 +157,20 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         return max(self.repeats, self.repeats_max) if self.precision else self.repeats
 
     @property
+    def point_count(self) -> int:
+        """The number of points, counted without expanding the suite."""
+        return sum(
+            math.prod(len(values) for key, values in self.axes.items() if key not in case)
+            for case in self.cases.values() or [{}]
+        )
+
+    def varies_only_protocol(self) -> bool:
+        """Return whether each point has a different protocol."""
+        default = [RunConfig(**self.rules.defaults).protocol]
+        protocols = [self.values_of("protocol", case) or default for case in self.cases or [""]]
+        return len(set(itertools.chain(*protocols))) == self.point_count
+
+    @property
     def varying_settings(self) -> list[str]:
         """The names of the settings that distinguish its points."""
         if self.cases:

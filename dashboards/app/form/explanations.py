@@ -122,7 +122,7 @@ def runs_text(suite: Suite) -> str:
     if suite.searches_peaks:
         return f"A search, then up to {counted(size.count_runs(suite), 'run')}"
     if suite.precision and suite.runs_per_point > suite.repeats:
-        return f"{size.count_points(suite) * suite.repeats:,} to {size.count_runs(suite):,} runs"
+        return f"{suite.point_count * suite.repeats:,} to {size.count_runs(suite):,} runs"
     return counted(size.count_runs(suite), "run")
 
 
@@ -132,9 +132,7 @@ def describe_factors(suite: Suite) -> str:
     load_count = size.count_loads(suite)
     suite = size.without_loads(suite)
     if any(key in case for case in suite.cases.values() for key in suite.axes):
-        factors = [
-            f"{counted(size.count_points(suite), 'point')} in {counted(len(suite.cases), CASES)}"
-        ]
+        factors = [f"{counted(suite.point_count, 'point')} in {counted(len(suite.cases), CASES)}"]
     else:
         factors = [f"{len(suite.cases)} cases"] if len(suite.cases) > 1 else []
         factors += [_describe_axis(key, len(axis)) for key, axis in suite.axes.items() if axis[1:]]

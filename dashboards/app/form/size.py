@@ -1,6 +1,5 @@
 """Computes a sweep's size, and limits the sweeps that a browser may start."""
 
-import math
 from collections.abc import Iterable
 from functools import lru_cache
 
@@ -29,14 +28,6 @@ _BYTES_PER_CLIENT_AND_REPLICA = 175
 _USE_A_TERMINAL = "Use fewer values, or download the suite and run it in a terminal."
 
 
-def count_points(suite: Suite) -> int:
-    """Return the number of points of a suite, without expanding it."""
-    return sum(
-        math.prod(len(values) for key, values in suite.axes.items() if key not in case)
-        for case in suite.cases.values() or [{}]
-    )
-
-
 def without_loads(suite: Suite) -> Suite:
     """Return a suite without the rates of an automatic load, which `count_loads` counts."""
     return suite.without(RATE) if suite.load else suite
@@ -49,12 +40,7 @@ def has_automatic_rates(suite: Suite) -> bool:
 
 def is_whole_curve(suite: Suite) -> bool:
     """Return whether a suite measures latency up to each peak, because only the protocol varies."""
-    protocols = {
-        protocol
-        for case in suite.cases or [""]
-        for protocol in suite.values_of("protocol", case) or [RunConfig().protocol]
-    }
-    return has_automatic_rates(suite) and count_points(without_loads(suite)) == len(protocols)
+    return has_automatic_rates(suite) and without_loads(suite).varies_only_protocol()
 
 
 def _given_rates(suite: Suite) -> list[int]:
@@ -64,7 +50,7 @@ def _given_rates(suite: Suite) -> list[int]:
 
 def count_runs(suite: Suite) -> int:
     """Return a suite's maximum run count, excluding peak search trials."""
-    return count_points(without_loads(suite)) * count_loads(suite) * suite.runs_per_point
+    return without_loads(suite).point_count * count_loads(suite) * suite.runs_per_point
 
 
 def count_loads(suite: Suite) -> int:
@@ -72,7 +58,7 @@ def count_loads(suite: Suite) -> int:
     if suite.load:
         automatic_rates = 1
         if is_whole_curve(suite):  # Shares of the lowest peak, and of a faster protocol's own.
-            automatic_rates += len(CURVE_SHARES) * min(2, count_points(without_loads(suite)))
+            automatic_rates += len(CURVE_SHARES) * min(2, without_loads(suite).point_count)
         return 1 + max(given or automatic_rates for given in _given_rates(suite))
     has_clients = "clients" in suite.base or "clients" in suite.axes
     if not suite.peak or has_clients or suite.base.get("faults"):
@@ -82,7 +68,7 @@ def count_loads(suite: Suite) -> int:
 
 def check_runs(suite: Suite) -> None:
     """Raise InputError if a suite has too many runs."""
-    if suite.searches_peaks and (points := count_points(without_loads(suite))) > PEAKS_MAX:
+    if suite.searches_peaks and (points := without_loads(suite).point_count) > PEAKS_MAX:
         raise InputError(
             f"The sweep has {points:,} points, and the limit for a peak search is "
             f"{PEAKS_MAX}. {_USE_A_TERMINAL}"

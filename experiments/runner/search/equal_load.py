@@ -68,7 +68,7 @@ class EqualLoadPlan(PeakPlan):
     def _automatic_rates_rps(self, peaks_rps: Sequence[float]) -> list[list[float]]:
         """Return the rates for each peak: a whole curve if only the protocol varies."""
         reference_rps = reference_rate_rps(peaks_rps, self.suite.reference_rate_rps)
-        if len({search.peak.protocol for search in self.searches}) < len(self.searches):
+        if not self.suite.varies_only_protocol():
             return [[reference_rps]] * len(peaks_rps)
         return [[reference_rps, *rates_rps] for rates_rps in curve_rates_rps(peaks_rps)]
 

@@ -42,7 +42,7 @@ def test_an_unchanged_form_equals_its_built_in_suite(name: str, tmp_path: Path) 
     assert result.errors == {}
     assert result.suite == load_suite(name)
     assert list(result.suite.axes) == list(load_suite(name).axes)
-    assert size.count_points(result.suite) == len(result.points)
+    assert result.suite.point_count == len(result.points)
 
 
 def test_each_wrong_value_is_reported_at_its_field(tmp_path: Path) -> None:
