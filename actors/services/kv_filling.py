@@ -19,6 +19,12 @@ FILLING_SHARE_MAX = 0.03
 """The `filling_share` from which a store counts as still filling."""
 
 
+def preloaded_keys(config: WorkloadConfig) -> int:
+    """Return how many keys a workload writes once before its other requests."""
+    loads_store = config.service == "kv" and config.kv_writes != "mixed" and not config.kv_trace
+    return config.kv_keys if loads_store else 0
+
+
 def filling_share(config: WorkloadConfig, requests: float) -> float:
     """Return the share of requests that miss a value only because the store is still filling.
 

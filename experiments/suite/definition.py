@@ -7,7 +7,7 @@ sets of settings (`cases`). Each combination is a point, which is run `repeats` 
 import itertools
 import math
 import tomllib
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Mapping
 from pathlib import Path
 from typing import Any, Literal, Self
 
@@ -56,6 +56,11 @@ def split_description(description: str) -> tuple[str, str]:
     """Return the first line of a suite's description, and its introduction as one paragraph."""
     summary, _, introduction = description.strip().partition("\n")
     return summary, " ".join(introduction.split())
+
+
+def without_keys(keys: Collection[str], settings: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a table of settings without some of them."""
+    return {key: value for key, value in settings.items() if key not in keys}
 
 
 def _with_derived_defaults(config: RunConfig, keys: Collection[str]) -> RunConfig:
@@ -139,12 +144,9 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
     def without(self, key: str) -> Self:
         """Return the suite with the default of a setting, also in its cases."""
-
-        def others(settings: dict[str, Any]) -> dict[str, Any]:
-            return {other: value for other, value in settings.items() if other != key}
-
-        cases = {name: others(case) for name, case in self.cases.items()}
-        return replace(self, base=others(self.base), axes=others(self.axes), cases=cases)
+        base, axes = without_keys([key], self.base), without_keys([key], self.axes)
+        cases = {name: without_keys([key], case) for name, case in self.cases.items()}
+        return replace(self, base=base, axes=axes, cases=cases)
 
     @property
     def default_folder(self) -> Path:

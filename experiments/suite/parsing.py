@@ -11,7 +11,7 @@ between its settings, so that no error is found only after the first runs.
 
 import math
 import shlex
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Annotated, Any, Literal, NamedTuple
 
@@ -23,7 +23,13 @@ from actors.notation.spelling import did_you_mean, find_name, parse_number
 from actors.operating_system import expand_home
 from experiments.errors import InputError
 from experiments.suite.cases import Cases, override
-from experiments.suite.definition import AUTO, MAIN_MEASURES, PERCENTILE_COLUMNS, Suite
+from experiments.suite.definition import (
+    AUTO,
+    MAIN_MEASURES,
+    PERCENTILE_COLUMNS,
+    Suite,
+    without_keys,
+)
 from experiments.suite.overrides import Overrides, as_list, from_texts
 from experiments.suite.ranges import is_range, with_ranges_expanded
 from experiments.suite.revisions import REVISION, unless_stated, upgraded
@@ -152,13 +158,13 @@ def parse(document: dict[str, Any], overrides: Overrides | Sequence[str] = ()) -
     # The value "auto" leaves a setting to its default, or to the search for the peak throughput. So
     # it removes the setting from the suite and from all its cases. `KINDS` has all known settings.
     auto_keys = {key for key, value in settings.items() if value == AUTO and key in KINDS}
-    settings = _without_keys(auto_keys, settings)
-    cases = {name: _without_keys(auto_keys, case) for name, case in cases.items()}
+    settings = without_keys(auto_keys, settings)
+    cases = {name: without_keys(auto_keys, case) for name, case in cases.items()}
     overridden_keys -= auto_keys
 
     settings = {key: with_ranges_expanded(key, value) for key, value in settings.items()}
     axes = _check_axes(settings)
-    base = _check_settings(_without_keys(axes, settings))
+    base = _check_settings(without_keys(axes, settings))
     checked_settings = base | axes
 
     # Overrides also replace the settings of cases, whose names may have to change with them.
@@ -200,10 +206,6 @@ def _check_number_of_runs(suite: Suite) -> None:
     runs = suite.runs_per_point * points_per_case * max(1, len(suite.cases))
     if runs > RUNS_MAX:
         raise InputError(f"makes {runs:,} runs; at most {RUNS_MAX:,} are allowed")
-
-
-def _without_keys(keys: Collection[str], settings: Mapping[str, Any]) -> dict[str, Any]:
-    return {key: value for key, value in settings.items() if key not in keys}
 
 
 def _first_conflicts(suite: Suite) -> dict[str, str]:

@@ -143,13 +143,10 @@ def stored(folder: Path, name: str) -> Origin:
 def _with_values(suite: Suite, key: str, values: list[Value]) -> Suite:
     if key in SUITE_FIELDS:
         return replace(suite, **{key: values[0] if values else getattr(DEFAULTS, key)})
-    base = {other: value for other, value in suite.base.items() if other != key}
-    axes = {other: axis for other, axis in suite.axes.items() if other != key}
+    others = replace(suite.without(key), cases=_cases_without(suite, key, values))
     if len(values) == 1:
-        base[key] = values[0]
-    elif values:
-        axes[key] = values
-    return replace(suite, base=base, axes=axes, cases=_cases_without(suite, key, values))
+        return replace(others, base=others.base | {key: values[0]})
+    return replace(others, axes=others.axes | {key: values}) if values else others
 
 
 def _cases_without(suite: Suite, key: str, values: list[Value]) -> dict[str, dict[str, Value]]:

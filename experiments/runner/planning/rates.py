@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from msgspec.structs import replace
 
 from actors.runtime.metrics import end_of_bin_s
-from actors.services.kv_filling import filling_requests
+from actors.services.kv_filling import filling_requests, preloaded_keys
 from experiments.runner.planning import margins
 from experiments.runner.planning.sizing import Sizing, round_up
 from experiments.schema.bottleneck import DELAYS
@@ -85,9 +85,4 @@ def _times_s(config: RunConfig, peak_rps: float, latency_s: float) -> dict[str, 
 
 def _requests_before_steady(config: RunConfig) -> float:
     """Return how many requests it takes to load or to fill a key-value store."""
-    loads_store = config.service == "kv" and config.kv_writes != "mixed" and not config.kv_trace
-    return (
-        margins.OPEN_LOOP_ARRIVALS_FACTOR * config.kv_keys
-        if loads_store
-        else filling_requests(config)
-    )
+    return margins.OPEN_LOOP_ARRIVALS_FACTOR * preloaded_keys(config) + filling_requests(config)

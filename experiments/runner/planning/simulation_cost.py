@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from actors.protocols.registry import PROTOCOLS
 from actors.runtime.metrics import end_of_bin_s
-from actors.services.kv_filling import filling_requests
+from actors.services.kv_filling import filling_requests, preloaded_keys
 from experiments.metrics.compaction import CYCLES_MIN, compaction_cycle_s
 from experiments.metrics.p99_interval import THIRDS
 from experiments.metrics.stopping_rule import Needs
@@ -181,8 +181,7 @@ def _batches_per_second(config: RunConfig, load: Load, frames: float) -> float:
 def _load_duration_s(config: RunConfig, load: Load) -> float:
     """Return for how many seconds of virtual time the clients run."""
     # Some workloads first write each key of the store once, which may prolong the warm-up.
-    loads_store = config.service == "kv" and config.kv_writes != "mixed" and not config.kv_trace
-    loading_s = config.kv_keys / load.rate_rps if loads_store else 0.0
+    loading_s = keys / load.rate_rps if (keys := preloaded_keys(config)) else 0.0
     limit_s = config.load_s - min(loading_s, config.warmup_s)
     if config.run_length == "fixed":
         return loading_s + limit_s
