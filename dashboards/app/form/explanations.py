@@ -63,6 +63,8 @@ def _reading_in_suite(result: Review, key: str, typed: list[str]) -> Reading:
         remark = "Not used: every chosen case" if values else "Every chosen case"
         return Reading(typed, f"{remark} has its own value.")
     remarks = [] if values else [_default(result, key)]
+    if problem := result.idle_axes.get(key):
+        remarks.append(f"This setting {problem}" + ("" if problem.endswith("?") else "."))
     if setting_cases:
         remarks.append(f"Overridden in {len(setting_cases)} of the {len(cases)} cases.")
     return Reading(typed, " ".join(remarks).strip())

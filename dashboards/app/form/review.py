@@ -50,6 +50,8 @@ class Review:
     """The values of each field that is used, valid by itself and not empty."""
     errors: dict[str, str] = field(default_factory=dict)
     """What is wrong, by the key of a field. That field may be empty, or absent from the form."""
+    idle_axes: dict[str, str] = field(default_factory=dict)
+    """Why an axis has no effect, by its key. The sweep can start anyway."""
     suite: Suite | None = None
     """None if a value is invalid. Still set if the suite is too large or has an invalid name."""
     points: Sequence[RunConfig] = ()
@@ -101,10 +103,11 @@ def review(
         result.errors[WHOLE_SWEEP] = str(error)
         return result
     result.points = list(result.suite.points())
-    _find_conflicts(result, origin.suite.axes if _is_continued(origin, entries) else ())
+    _find_conflicts(result)
     if result.errors:
         result.suite = None
         return result
+    result.idle_axes = dict(idle_axes(result.suite))
     try:
         size.check_memory(result.points)
     except InputError as error:
@@ -206,26 +209,20 @@ def _described(suite: Suite, origin: Origin, entries: Mapping[str, Entry]) -> Su
     description = str(entries.get(DESCRIPTION, "")).strip()
     if len(description) > ENTRY_LENGTH_MAX:
         raise InputError(f"The description must have at most {ENTRY_LENGTH_MAX:,} characters.")
-    is_continued = _is_continued(origin, entries)
+    is_continued = origin.kind == "folder" and entries.get(NAME) == origin.name
     if not description and (is_continued or destination.has_same_points(suite, origin.suite)):
         description = origin.suite.description
     return replace(suite, description=description)
 
 
-def _find_conflicts(result: Review, stored_axes: Collection[str]) -> None:
-    """Add the errors of a suite's points and axes. A folder keeps the axes that it has stored."""
+def _find_conflicts(result: Review) -> None:
+    """Add the errors of a suite's points."""
     assert result.suite is not None
     for key, conflict in _conflicts(result.suite, result.points):
         if key in loads.unused_keys(result.load):
             result.errors.setdefault(LOAD, f"{key} = {conflict}")
         else:
             result.errors.setdefault(key, conflict)
-    for key, problem in idle_axes(result.suite, stored_axes):
-        result.errors.setdefault(key, f"this setting {problem}")
-
-
-def _is_continued(origin: Origin, entries: Mapping[str, Entry]) -> bool:
-    return origin.kind == "folder" and entries.get(NAME) == origin.name
 
 
 def _load_conflicts(suite: Suite, point: RunConfig) -> Iterator[tuple[str, str]]:

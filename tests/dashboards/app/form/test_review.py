@@ -180,3 +180,10 @@ def test_a_planned_default_shows_no_number(key: str, tmp_path: Path) -> None:
 def test_a_fixed_length_run_shows_its_default_duration(tmp_path: Path) -> None:
     result = edited(EXAMPLE, tmp_path, clients="3", warmup_s="1")
     assert "5 s" in explanations.reading(result, "duration_s").remark
+
+
+def test_an_axis_without_effect_gets_a_hint_and_can_start(tmp_path: Path) -> None:
+    result = review(EXAMPLE, EXAMPLE.entries_with({"kv_keys": "10, 20"}), tmp_path)
+    assert not result.errors
+    assert result.destination is not None
+    assert "no effect" in explanations.reading(result, "kv_keys").remark
