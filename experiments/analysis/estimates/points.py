@@ -100,8 +100,9 @@ def medians(rows: pd.DataFrame, keys: Iterable[str], columns: Iterable[str]) -> 
         table.where(is_measured).add_suffix(end)
         for end, table in zip(ENDS, (median, low, high), strict=True)
     ]
-    if "planned" in rows and "planned" not in keys:
-        keys.append("planned")
+    # Only its load shows whether a mean latency is a lower bound.
+    loads = ("clients", "arrival_rate_rps") if measures.MEAN_LATENCY in numbers else ()
+    keys += [key for key in ("planned", *loads) if key in rows and key not in keys]
     settings = rows.loc[~point_id.duplicated(), keys].reset_index(drop=True)
     priors = {name: share.groupby(point_id).max() for name, share in noise.priors(rows).items()}
     about_repeats = settings.assign(repeats=repeats, precision=asked_precision, **priors)

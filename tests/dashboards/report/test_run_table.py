@@ -5,6 +5,7 @@ from actors.notation.formatting import MISSING_VALUE
 from dashboards.report.run_table import constant_settings, environment, run_table
 from experiments.analysis.warnings.result_checks import check_results
 from tests.support.results.result_set import failed, results_with_faults, runs_of
+from tests.support.sweeps import sweep_of
 
 
 def rows_of(runs: pd.DataFrame) -> list[dict[str, str]]:
@@ -85,3 +86,12 @@ def test_the_environment_lists_every_value_of_machine_and_versions() -> None:
     assert listed["memory_bytes"] == "8.00 GB"
     assert listed["ray_version"] == "9.9.9, 2.60.0"
     assert listed["commit"] == "0123456789abcdef"
+
+
+@pytest.mark.parametrize("rates_rps", [[0.0], [0.0, 20.0]])
+def test_a_mean_is_checked_against_clients_that_have_no_column(rates_rps):
+    """By Little's law, 100 clients at 100 requests/s wait 1,000 ms, so 10 ms is a lower bound."""
+    runs = sweep_of(protocol=["jpaxos"], arrival_rate_rps=rates_rps)
+    closed_loop, *_ = rows_of(runs.assign(throughput_rps=100.0, latency_ms_mean=10.0))
+    assert "clients" not in closed_loop
+    assert closed_loop["Mean (ms)"].startswith("\N{GREATER-THAN OR EQUAL TO}")
