@@ -9,6 +9,7 @@ from pathlib import Path
 from dashboards.advice import advice_report
 from dashboards.report import suite_report
 from dashboards.reproduction import model_reports, reproduction_report
+from experiments.errors import exporting
 from experiments.extras.calibration.calibration_file import CALIBRATION_FILE
 from experiments.model.model_errors import VALIDATION_FILE
 from experiments.storage import REPORT_FILE, RUNS_FILE, replace_file
@@ -16,6 +17,7 @@ from experiments.storage.reproduction_files import SCORECARD
 from experiments.storage.store import result_folder
 
 
+@exporting("the report")
 def write(folder: Path) -> Path:
     """Write the report of a folder into it, and return its path. Raises ResultsError."""
     folder = result_folder(folder)

@@ -1,5 +1,8 @@
 """Errors that users see as one line without a stack trace, and the exit codes."""
 
+from collections.abc import Iterator
+from contextlib import contextmanager
+
 EXIT_FAILED = 1
 """A run failed or violated safety, a result became worse, or a cluster does not answer."""
 EXIT_USAGE = 2
@@ -75,6 +78,10 @@ class WorkerLost(RunFailed):
     """
 
 
+class ExportFailed(OneLine, Exception):  # noqa: N818 # Named like the other failures.
+    """A bug has prevented a report or an export. The runs are saved."""
+
+
 class Interrupted(OneLine, KeyboardInterrupt):
     """The user has stopped the work; the message says what is saved and how to continue."""
 
@@ -85,3 +92,19 @@ class Terminated(Interrupted):
     """This process received SIGTERM, or SIGHUP from a closed terminal."""
 
     exit_code = EXIT_TERMINATED
+
+
+@contextmanager
+def exporting(what: str) -> Iterator[None]:
+    """Report a failure to write `what` in one line, which says that the runs are saved."""
+    outcome = f"{what} was not written, but the runs are saved"
+    try:
+        yield
+    except OneLine:
+        raise
+    except OSError as error:
+        reason = f"{error.strerror or error}; {outcome}"
+        raise OSError(error.errno, reason, error.filename) from error
+    except Exception as error:
+        cause = brief(" ".join(f"{type(error).__name__}: {error}".split()))
+        raise ExportFailed(f"{outcome}; this is a bug in Paxoscope ({cause})") from error

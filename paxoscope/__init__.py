@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from experiments.errors import (
         ArgumentError as ArgumentError,
         ConnectionFailed as ConnectionFailed,
+        ExportFailed as ExportFailed,
         InputError as InputError,
         Interrupted as Interrupted,
         RunFailed as RunFailed,

@@ -1,6 +1,7 @@
 """The results of a suite for programs and notebooks: tables, the main finding, and figures."""
 
 from functools import cached_property
+from io import StringIO
 from os import PathLike
 from os.path import expanduser
 from pathlib import Path
@@ -25,11 +26,13 @@ from experiments.analysis.warnings.result_checks import group_by_rule
 from experiments.errors import InputError
 from experiments.schema.points import POINT, varying_settings
 from experiments.schema.validity import is_valid
-from experiments.terminal import Terminal
+from experiments.terminal import Terminal, visible
 from experiments.text.headline import headline_of
 from experiments.text.methods.paragraph import methods_paragraph
 from experiments.text.methods.references import MARKDOWN
+from experiments.text.result_table import print_result
 from experiments.text.text_table import text_table_of
+from experiments.text.warning_table import print_warnings
 
 _SETTINGS = ("protocol", "replicas", "clients")
 _MEASURES = ("throughput_rps", "latency_ms_p50", "latency_ms_p99", "cpu_us_per_request")
@@ -38,9 +41,10 @@ _MEASURES = ("throughput_rps", "latency_ms_p50", "latency_ms_p99", "cpu_us_per_r
 class Results:
     """The runs of a result folder, with their tables, their main finding and their figures.
 
-    `paxoscope.run` and `paxoscope.load` return this. A notebook displays the comparison table and a
-    figure. Results are falsy if a run failed, violated safety or is missing, so `assert results`
-    tests that all went well. The methods raise `ResultsError` if a stored table cannot be read.
+    `paxoscope.run` and `paxoscope.load` return this. Printing it gives the warnings, tags, table
+    and answer line of `paxoscope run`. A notebook also displays a figure. Results are falsy if a
+    run failed, violated safety or is missing, so `assert results` tests that all went well. The
+    methods raise `ResultsError` if a stored table cannot be read.
 
     Example:
         >>> results = paxoscope.run("demo", backend="simulation", case="100 Mbit/s hosts",
@@ -219,17 +223,19 @@ class Results:
         return folder_report.write(self.folder)
 
     def __repr__(self) -> str:
-        """Return the findings, the warnings, and where the results are."""
-        warnings = [
-            f"{summary.rule.severity}: {summary.text}"
-            for summary in group_by_rule(self.warnings, self.runs)
-        ]
+        """Return what `paxoscope run` prints at its end, and where the results are."""
+        screen = StringIO()
+        console = Terminal(file=screen, force_terminal=False, force_jupyter=False)
+        if self._sweep.points.empty:
+            console.print(repr(self.findings), soft_wrap=True)
+        print_warnings(console, self._sweep, self.runs)
+        print_result(console, self._sweep)
         total = f"{counted_values([len(self.runs)], 'run')} in {self.folder}"
         if len(self.failures):
             total += f"; {len(self.failures):,} failed"
         if not self.is_complete:
             total += "; some are missing"
-        return "\n".join([repr(self.findings), *warnings, total])
+        return screen.getvalue() + visible(total)
 
     def _ipython_display_(self) -> None:
         from IPython.display import display  # noqa: PLC0415 # Only notebooks have it.

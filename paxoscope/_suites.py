@@ -9,18 +9,20 @@ from experiments.analysis.regressions import THRESHOLD_PERCENT, Comparison
 from experiments.analysis.sweep import Sweep
 from experiments.analysis.sweep_pair import SweepPair
 from experiments.errors import ArgumentError
+from experiments.runner.preparation import prepare_sweep
 from experiments.runner.rerun import warn_of_other_hardware
-from experiments.runner.suite_run import load_runnable, run_suite
+from experiments.runner.suite_run import run_suite
 from experiments.signals import signals_as_exceptions
 from experiments.storage import store
 from experiments.storage.completeness import is_finished
 from experiments.suite.overrides import Setting, from_python
+from experiments.suite.parsing import suite_of_settings
 from experiments.terminal import Terminal
 from paxoscope._results import Results
 
 
 def run(
-    suite: str | PathLike[str],
+    suite: str | PathLike[str] | None = None,
     /,
     *,
     out: str | PathLike[str] | None = None,
@@ -35,6 +37,7 @@ def run(
 
     Args:
         suite: The name of a built-in suite, such as `"demo"`, or the path of a TOML file.
+            Without it, the settings alone describe a suite named `"sweep"`.
         out: The result folder. By default, `results/<suite>`.
         address: The address of a Ray cluster, or `"local"` for this machine. By default, the
             cluster in `RAY_ADDRESS` or the one to which the script was submitted, and otherwise
@@ -69,27 +72,24 @@ def run(
     # After an interruption, the user is shown this very call, which resumes the suite.
     given = {**overrides, "out": out and fspath(out), "address": address, "parallel": parallel}
     keywords = [f"{key}={value!r}" for key, value in given.items() if value is not None]
-    arguments = ", ".join([repr(fspath(suite)), *keywords])
+    named = [] if suite is None else [repr(fspath(suite))]
+    call = f"paxoscope.run({', '.join([*named, *keywords])})"
     with signals_as_exceptions():
-        loaded = load_runnable(fspath(suite), overrides, console)
-        folder = None if out is None else expand_home(out)
-        words = ["run", fspath(suite), "--out", str(folder or loaded.default_folder)]
+        source = suite_of_settings(overrides) if suite is None else fspath(suite)
+        sweep = prepare_sweep(source, None if out is None else expand_home(out), console, overrides)
+        words = [
+            "run",
+            fspath(suite or sweep.folder / store.SUITE_FILE),
+            "--out",
+            str(sweep.folder),
+        ]
         words += [
             "--peak" if key == "peak" else f"--set={key}={json.dumps(value, default=str)}"
             for key, value in overrides.items()
             if value or key != "peak"
         ]
-        warn_of_other_hardware(
-            console, loaded, words, source=fspath(suite), out=folder, address=address
-        )
-        ended = run_suite(
-            loaded,
-            folder,
-            console,
-            address=address,
-            parallel=parallel,
-            command=f"paxoscope.run({arguments})",
-        )
+        warn_of_other_hardware(console, sweep, words, address)
+        ended = run_suite(sweep, console, address=address, parallel=parallel, command=call)
     return Results(ended.folder, ended.runs, is_complete=ended.is_complete)
 
 

@@ -22,8 +22,8 @@ from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_watcher import SEARCH_S
 from experiments.errors import InputError
 from experiments.jobs import job_file
+from experiments.runner.preparation import PreparedSweep
 from experiments.storage import RUNS_FILE, SUITE_FILE
-from experiments.storage.notes import update_notes
 from experiments.storage.progress_file import (
     STALE_AFTER_S,
     UNFINISHED_FILE,
@@ -239,8 +239,8 @@ def start_suite(
                     job_file.mark_for_cluster(path)
                 else:
                     forget_jobs(path)
-                if parent not in ("", folder):
-                    update_notes(path, parent=parent)
+                if parent:
+                    PreparedSweep(suite, path, results.root / parent).record_parent()
         except OSError as error:
             raise InputError(f"{path}: cannot be written: {error.strerror}") from error
         results.background.start(task)

@@ -20,7 +20,7 @@ from dashboards.figures.selection.choices import FigureChoice, first_figures
 from dashboards.figures.selection.questions import BY_CLIENTS, of_paper
 from dashboards.figures.style import theme
 from experiments.analysis import Sweep, aggregate_repeats
-from experiments.errors import InputError
+from experiments.errors import InputError, exporting
 from experiments.schema import is_valid
 from experiments.storage import PAPER, RUNS_FILE, digest, make_folder, read_runs, replace_files
 from experiments.text import (
@@ -65,6 +65,7 @@ def _read_latex(out: Path) -> str:
     return path.read_text("utf-8") if path.is_file() else ""
 
 
+@exporting("the paper")
 def write(folder: Path, out: Path, width_cm: float) -> None:
     """Write the files for a paper with columns of this width into the folder `out`.
 

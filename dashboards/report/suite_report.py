@@ -21,6 +21,7 @@ from dashboards.report.cards import Card
 from dashboards.report.first_screen import FigureSlot
 from dashboards.report.run_table import constant_settings, environment, peak_table, run_table
 from experiments.analysis import Sweep, SweepPair, group_by_rule, place_in_regions
+from experiments.errors import exporting
 from experiments.schema import is_valid
 from experiments.storage import (
     REPORT_FILE,
@@ -72,6 +73,7 @@ class _Section(NamedTuple):
     """The figure as JSON for each label of the card's switch, if it has one."""
 
 
+@exporting("the report")
 def write(folder: Path, sweep: Sweep | None = None) -> Path:
     """Write a sweep's report and summary, and return the report's path. Raises ResultsError."""
     sweep = sweep or Sweep(read_runs(folder), folder)

@@ -6,25 +6,29 @@ Submit it again to resume. Ray copies this file to the head, where Paxoscope fin
 """
 
 import argparse
+import shlex
 import subprocess
 import sys
 from pathlib import Path
 
+CLUSTER_FILE = "docs/cluster/on-premises.yaml"
+
 parser = argparse.ArgumentParser(epilog="Other options go to `paxoscope reproduce`.")
 parser.add_argument("--full", action="store_true", help="use all runs, not only the quick ones")
 parser.add_argument("--name", help="name of the result folder, below ~/results")
+parser.add_argument("--out", help="result folder on the head, in place of --name")
 options, others = parser.parse_known_args()
 
 name = "reproduction-measured" if "measured" in others else "reproduction"
 name = options.name or (name if options.full else f"{name}-quick")
-folder = Path.home() / "results" / name
+folder = Path(options.out or Path.home() / "results" / name).expanduser().absolute()
 command = [sys.executable, "-P", "-m", "paxoscope", "reproduce", *others, "--out", str(folder)]
 if not options.full:
     command.append("--quick")
 exit_code = subprocess.call(command)  # noqa: S603 - the arguments are the user's own.
 
 if (folder / "report.html").exists():
-    print("\nFetch the results to your machine:")
-    print("  ray rsync-down CLUSTER.yaml results/ cluster-results/")
-    print(f"Then open cluster-results/{name}/report.html in a browser.")
+    fetch = ["ray", "rsync-down", CLUSTER_FILE, str(folder), "cluster-results/"]
+    print(f"\nTo open cluster-results/{folder.name}/report.html, fetch the results:")
+    print(f"  {shlex.join(fetch)}")
 sys.exit(exit_code)

@@ -25,8 +25,8 @@ from experiments.suite.scope import where_it_applies
 _INTRODUCTION = """\
 These are the keys of a [suite](suites.md) and of `--set`, and columns of `runs.parquet`.
 `paxoscope list settings` prints them. A delay of 0 means no waiting. Impossible combinations are
-refused before the first run, and so is an axis that applies to no point. If a varied setting
-affects only some protocols, a tag names the others."""
+refused before the first run. An axis that applies to no point still runs, and the answer line says
+that it has no effect. If it affects only some protocols, a tag names the others."""
 
 _SECTIONS: Mapping[type[msgspec.Struct], str] = {
     Config: "Protocol and system",

@@ -21,7 +21,7 @@ from experiments import __version__
 from experiments.cli import options, testbed
 from experiments.cli.groups import Group, RootGroup, exit_with_error
 from experiments.cli.options import argument, option
-from experiments.errors import EXIT_FAILED, EXIT_UNDECIDED, InputError
+from experiments.errors import EXIT_FAILED, EXIT_UNDECIDED, InputError, exporting
 from experiments.output_streams import tolerant_output
 from experiments.terminal import Terminal, visible
 
@@ -179,9 +179,15 @@ def run(
     from experiments.cli import run as command
 
     overrides = options.overrides(settings, precision=precision, peak=peak)
-    if dry_run:
-        return command.dry_run(suite, overrides, out=out, address=address, parallel=parallel)
-    return command.run(suite, overrides, out=out, address=address, parallel=parallel, report=report)
+    return command.run(
+        suite,
+        overrides,
+        out=out,
+        address=address,
+        parallel=parallel,
+        report=report,
+        dry_run=dry_run,
+    )
 
 
 @app.command(rich_help_panel=_START)
@@ -261,7 +267,7 @@ def submit(
     from experiments.cli.report import write_report
     from experiments.jobs import submit as jobs
     from experiments.jobs.submit_reproduction import EVALUATIONS, submit_reproduction
-    from experiments.suite import load_suite
+    from experiments.suite.parsing import load_possible
 
     if suite in EVALUATIONS:
         options.refuse(
@@ -280,7 +286,7 @@ def submit(
     reproduction_options = options.given(quick=quick, figure=figure, claim=claim)
     options.refuse(reproduction_options, "is only for `paxoscope submit reproduction`")
     overrides = options.overrides(settings)
-    options.note_unused(load_suite(suite, overrides), overrides, parallel)
+    options.note_unused(load_possible(suite, overrides)[0], overrides, parallel)
     return jobs.submit(
         suite,
         overrides,
@@ -645,8 +651,9 @@ def figure(
     recipe = Recipe(folders, name, given, parse_runs(runs or "", folders))
     for unused in (each for each in folders if recipe.run_ids and each not in recipe.run_ids):
         options.note(f"{unused} is not drawn, because --runs names none of its runs")
-    drawn = recipe.draw()
-    images.save({path: drawn}, width_cm)
+    with exporting("the figure"):
+        drawn = recipe.draw()
+        images.save({path: drawn}, width_cm)
     print(visible(f"figure: {path}"))
     print(visible(f"caption: {recipe.caption(drawn)}"))
     if problem := images.height_problem(images.for_paper(drawn, width_cm)):

@@ -17,7 +17,6 @@ from rich.table import Table
 from actors.notation.formatting import counted
 from experiments.analysis.sweep import Sweep
 from experiments.cli import options
-from experiments.cli.result_table import print_result
 from experiments.errors import EXIT_FAILED, InputError
 from experiments.runner.on_ray.ray_address import describe_place, find_cluster
 from experiments.runner.on_ray.ray_backend import RayBackend
@@ -32,6 +31,7 @@ from experiments.storage.store import ResultsWriter
 from experiments.suite import load_suite, repeats
 from experiments.suite.overrides import Overrides
 from experiments.terminal import Terminal, numbers, titled_table
+from experiments.text.result_table import print_result
 
 MEMORY_BASELINE_S = 10.0
 """When memory is first measured, to see if it grows. A shorter run uses the end of its warm-up."""

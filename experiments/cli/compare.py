@@ -25,7 +25,6 @@ from experiments.analysis.warnings.result_checks import (
     check_comparable,
     check_results,
 )
-from experiments.cli.run import warnings_table
 from experiments.errors import EXIT_FAILED
 from experiments.schema.measures import MEASURES
 from experiments.storage import store
@@ -33,6 +32,7 @@ from experiments.storage.completeness import is_finished
 from experiments.terminal import Terminal
 from experiments.text.differences import NO_DIFFERENCE, unknown_code_remark
 from experiments.text.headline import pair_answer
+from experiments.text.warning_table import warnings_table
 
 _WIDTH = 80
 _STYLES = {"lost": "bold red", "worse": "bold red", "unclear": "yellow", "better": "green"}

@@ -61,8 +61,8 @@ class RootGroup(Group):
             exit_with_error(f"aborted: {loss}", loss.exit_code)
         except errors.RunFailed as failure:
             exit_with_error(f"no run can start: {failure}", failure.exit_code)
-        except errors.ConnectionFailed as loss:
-            exit_with_error(loss, loss.exit_code)
+        except (errors.ConnectionFailed, errors.ExportFailed) as failure:
+            exit_with_error(failure, failure.exit_code)
         except errors.Terminated as interruption:
             exit_with_error("; ".join(["terminated", *interruption.args]), interruption.exit_code)
         except KeyboardInterrupt as interruption:

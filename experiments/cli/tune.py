@@ -4,6 +4,7 @@ Each protocol and case of the suite has its own `TuningSearch`, which tries comb
 in turn. This module prints a line per `Trial`, and then a table of the best trials.
 """
 
+import sys
 from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
@@ -16,14 +17,16 @@ from experiments.analysis.estimates.estimate import Estimate
 from experiments.cli import options
 from experiments.cli.report import write_report
 from experiments.errors import EXIT_FAILED
-from experiments.runner.former_defaults import with_defaults_of_folder
+from experiments.runner.preparation import prepare_sweep
 from experiments.runner.progress.progress_display import brief
+from experiments.runner.rerun import warn_of_other_hardware
 from experiments.runner.suite_run import Command, print_nothing_to_run
 from experiments.runner.tuning import TuningPlan, TuningSearch, TuningTrial, searches_of
 from experiments.schema.measures import MEASURES
 from experiments.storage.store import ResultsWriter
-from experiments.suite import Suite, load_suite
+from experiments.suite import Suite
 from experiments.suite.overrides import Overrides
+from experiments.suite.parsing import check_top_level_value
 from experiments.terminal import Terminal, numbers, titled_table
 
 _SHOWN_MEASURES = "throughput_rps", "latency_ms_p99"
@@ -39,26 +42,23 @@ def run(
     address: str | None,
 ) -> int:
     """Tune each protocol and case of a suite, and print the best settings; return the exit code."""
-    suite = load_suite(path_or_name, overrides)
-    if suite.peak:
-        options.refuse_settings(
-            overrides, ["peak"], "does not apply to tune; use `paxoscope run --peak`"
-        )
-    if suite.load:
-        options.refuse_settings(overrides, ["load"], "does not apply to tune; use `paxoscope run`")
-    suite = replace(suite, peak=False, load="")
+    for key, instead in (("peak", "paxoscope run --peak"), ("load", "paxoscope run")):
+        if key in overrides and check_top_level_value(key, overrides[key]):
+            options.refuse_settings(overrides, [key], f"does not apply to tune; use `{instead}`")
     if "p99_ms_max" in overrides:
         options.note("--set p99_ms_max is ignored, because --p99-ms replaces it")
-    options.note_unused(suite, overrides)
-    folder = out or suite.default_folder
     console = Terminal()
-    suite = with_defaults_of_folder(replace(suite, p99_ms_max=p99_ms), folder)
+    sweep = prepare_sweep(path_or_name, out, console, {**overrides, "peak": False, "load": ""})
+    suite, folder = replace(sweep.suite, p99_ms_max=p99_ms), sweep.folder
+    options.note_unused(suite, overrides)
+    warn_of_other_hardware(console, sweep, sys.argv[1:], address)
     searches = searches_of(suite, trials)
     runs_per_round = suite.runs_per_point * max(search.round_size for search in searches)
     command = Command(
         suite.name, folder, console, address=address, parallel=runs_per_round, is_tuning=True
     )
     with command, ResultsWriter(folder, suite) as results:
+        sweep.record_parent()
         new_plan = partial(TuningPlan, searches, results, partial(_print_trial, console))
         command.drive_until_placed_alike(new_plan, results)
         if not command.has_run:

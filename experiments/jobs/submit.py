@@ -25,9 +25,8 @@ from experiments.jobs.dependencies import Dependencies, pip_requirements
 from experiments.jobs.fetch import OnResults, attach, hints_for
 from experiments.jobs.job_client import RayJobClient
 from experiments.jobs.job_results import SUITE_KEY
-from experiments.runner.former_defaults import with_defaults_of_folder
+from experiments.runner.preparation import prepare_sweep
 from experiments.runner.progress.progress_display import warn_of_other_version
-from experiments.runner.rerun import with_rate_of_parent
 from experiments.runner.suite_plan import at_peaks, rows_of, stored_ids
 from experiments.runner.sweep import pending_runs
 from experiments.signals import with_hint
@@ -35,7 +34,7 @@ from experiments.storage import environment
 from experiments.storage.progress_file import mark_finished
 from experiments.storage.store import RUNS_FILE, SUITE_FILE, ResultsWriter, all_runs
 from experiments.storage.table_files import arrow, encode
-from experiments.suite import Suite, expand, load_suite
+from experiments.suite import Suite, expand
 from experiments.suite.overrides import Overrides, from_texts
 from experiments.terminal import Terminal, visible
 
@@ -82,11 +81,11 @@ def submit(
     """Submit the missing runs of a suite, follow the job if requested, and return the exit code."""
     destination = Destination(address, dependencies, remote_dir)
     overrides = overrides if isinstance(overrides, Mapping) else from_texts(overrides)
-    suite = with_rate_of_parent(load_suite(path_or_name, overrides), path_or_name, overrides)
+    sweep = prepare_sweep(path_or_name, out, Terminal(), overrides)
+    suite, folder = sweep.suite, sweep.folder
     client = connect(destination)
-    folder = out or suite.default_folder
-    suite = with_defaults_of_folder(suite, folder)
     with ResultsWriter(folder, suite) as results:
+        sweep.record_parent()
         missing = pending_runs(suite, results)
         # A missing run that is stored has failed. The job retries it, and does not get its row.
         failed_run_ids = set(stored_ids(missing, results).values())

@@ -35,6 +35,7 @@ from experiments.model.model_errors import (
 from experiments.reproduction.fault_phases import Costs, costs_by_point
 from experiments.reproduction.measurements import Source, sources
 from experiments.reproduction.study_fit import fitted_settings
+from experiments.runner.preparation import prepare_sweep
 from experiments.runner.suite_run import run_suite
 from experiments.schema.rows import Run, cell
 from experiments.storage import presentations
@@ -102,7 +103,9 @@ def simulate_faults(
 ) -> dict[tuple[str, str], Costs]:
     """Return what the faults of a study cost in the model, by protocol and case."""
     suite = load_suite(study.fault_suite, {**model, "backend": "simulation"})
-    finished = run_suite(suite, folder / suite.name, console, address=address)
+    finished = run_suite(
+        prepare_sweep(suite, folder / suite.name, console), console, address=address
+    )
     return costs_by_point(finished.folder, list(finished.rows.values()))
 
 

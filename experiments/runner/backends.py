@@ -5,6 +5,8 @@ module also checks that the machine or the cluster can execute the live runs.
 """
 
 from collections.abc import Sequence
+from contextlib import ExitStack
+from dataclasses import dataclass
 
 from actors.cluster.external_systems.host_node import why_links_cannot_be_cut
 from actors.cluster.telemetry import LiveMetrics
@@ -21,39 +23,68 @@ from experiments.runner.sweep import Backend
 from experiments.suite import RunSpec
 
 
-def backends_for(  # noqa: PLR0917 - most are only passed on to the backends.
-    runs: Sequence[RunSpec],
-    address: str | None,
-    telemetry: LiveMetrics | None = None,
-    at_once: int | None = None,
-    address_line: AddressLine | None = None,
-    floor: PlacementFloor | None = None,
-    sweep: str = "",
-) -> list[tuple[Backend, list[RunSpec]]]:
-    """Return the backends that `runs` need, in order, each with its runs.
+@dataclass
+class Backends:
+    """Opens each backend when a run first needs it, and keeps it open until `close`.
 
-    They use the cluster that `find_cluster(address)` returns, or else this machine. `telemetry`
-    receives metrics of live runs, and `address_line` the addresses of their nodes. At most
-    `at_once` simulated runs run at the same time. Raises InputError if a run needs a cluster, or
-    more CPUs than the program's own Ray connection can provide, even with autoscaling.
-    Live runs are placed no worse than `floor` allows. Ray lists their actors under `sweep`.
+    Simulation workers take about 1.5 s to start, and a local Ray about 7 s. They use the cluster
+    that `find_cluster(address)` returns, on which only one is open at a time, or else this machine.
     """
-    check_runs(runs, address)
-    cluster = find_cluster(address)
-    simulated = [run for run in runs if run.config.backend == "simulation"]
-    live = [run for run in runs if run.config.backend != "simulation"]
-    backends: list[tuple[Backend, list[RunSpec]]] = []
-    if simulated:  # First, since nothing else may use the machine during a live run.
-        backends.append((SimulatedBackend(worker_pool(address, sweep), at_once), simulated))
-    if live:
-        warn_of_idle_nodes(address)
-        # Ray is slow to import, and not always needed.
-        from experiments.runner.on_ray.ray_backend import RayBackend  # noqa: PLC0415
-        from experiments.runner.on_ray.ray_connection import check_own_ray  # noqa: PLC0415
 
-        check_own_ray(cluster, _cpus_needed(live))
-        backends.append((RayBackend(cluster, telemetry, address_line, floor, sweep), live))
-    return backends
+    address: str | None
+    telemetry: LiveMetrics | None = None
+    at_once: int | None = None
+    """The maximum number of concurrent simulations."""
+    address_line: AddressLine | None = None
+    floor: PlacementFloor | None = None
+    sweep: str = ""
+    """The name under which Ray lists the actors and tasks."""
+
+    def __post_init__(self) -> None:
+        self._by_liveness: dict[bool, Backend] = {}
+        self._own_files: set[str] = set()
+        """The digests of the user's files, such as a protocol, that the open backends run."""
+        self._opened = ExitStack()
+
+    def open_next(self, ready: Sequence[RunSpec]) -> tuple[Backend, list[RunSpec]]:
+        """Return an open backend and its runs. Raise InputError if any run is impossible.
+
+        Simulations come first, since nothing else may use the machine during a live run.
+        """
+        self._check(ready)
+        simulated = [run for run in ready if run.config.backend == "simulation"]
+        runs, is_live = simulated or list(ready), not simulated
+        own_files = {run.config.own_files for run in runs}
+        if not own_files <= self._own_files:
+            self.close()  # A worker keeps the version of a user's module that it imported first.
+            self._own_files = own_files
+        if is_live not in self._by_liveness:
+            if find_cluster(self.address):
+                self.close()
+            self._by_liveness[is_live] = self._opened.enter_context(self._create(is_live))
+        return self._by_liveness[is_live], runs
+
+    def close(self) -> None:
+        """Close all backends, which ends their processes."""
+        self._by_liveness.clear()
+        self._opened.close()
+
+    def _check(self, runs: Sequence[RunSpec]) -> None:
+        check_runs(runs, self.address)
+        if live := [run for run in runs if run.config.backend != "simulation"]:
+            # Ray is slow to import, and not always needed.
+            from experiments.runner.on_ray.ray_connection import check_own_ray  # noqa: PLC0415
+
+            warn_of_idle_nodes(self.address)
+            check_own_ray(find_cluster(self.address), _cpus_needed(live))
+
+    def _create(self, is_live: bool) -> Backend:
+        if not is_live:
+            return SimulatedBackend(worker_pool(self.address, self.sweep), self.at_once)
+        from experiments.runner.on_ray.ray_backend import RayBackend  # noqa: PLC0415 - As above.
+
+        cluster = find_cluster(self.address)
+        return RayBackend(cluster, self.telemetry, self.address_line, self.floor, self.sweep)
 
 
 def check_runs(runs: Sequence[RunSpec], address: str | None) -> None:

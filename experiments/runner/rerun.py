@@ -1,26 +1,22 @@
-"""Keeps a rerun comparable with its parent: the same hardware, and the same reference rate.
+"""Detects that a rerun would get other hardware than the stored sweep had.
 
 A cluster's machines are unknown until Ray connects, so any two clusters count as the same.
 """
 
 import os
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from itertools import pairwise
 from pathlib import Path
 from typing import NamedTuple
 
-from msgspec.structs import replace
 from rich.text import Text
 
 from actors import operating_system
 from experiments.analysis.real_hardware import RealHardware
-from experiments.analysis.reference_rate import reference_order
-from experiments.analysis.sweep import Sweep
-from experiments.errors import InputError
 from experiments.runner.on_ray.ray_address import AUTO, LOCAL, find_cluster
+from experiments.runner.preparation import PreparedSweep
 from experiments.storage import store
-from experiments.storage.notes import update_notes
 from experiments.storage.table_files import ResultsError
 from experiments.suite import Suite
 from experiments.terminal import Terminal
@@ -87,51 +83,14 @@ def hardware_change(
 
 
 def warn_of_other_hardware(
-    console: Terminal,
-    suite: Suite,
-    arguments: Sequence[str],
-    *,
-    source: str,
-    out: Path | None,
-    address: str | None,
+    console: Terminal, sweep: PreparedSweep, arguments: Sequence[str], address: str | None
 ) -> None:
-    """Check the result folder that a suite's `source` lies in, and the folder that it writes.
-
-    `arguments` make `paxoscope` run the suite.
-    """
-    folders = [Path(source).parent] if Path(source).name == store.SUITE_FILE else []
-    for folder in dict.fromkeys([*folders, out or suite.default_folder]):
-        if change := hardware_change(folder, suite, address):
+    """Check a sweep's origin and its own folder. `arguments` make `paxoscope` run the sweep."""
+    for folder in dict.fromkeys(filter(None, [sweep.origin, sweep.folder])):
+        if change := hardware_change(folder, sweep.suite, address):
             console.print(Text(change.warning, "yellow"))
             console.print(Text(f"  {change.command(arguments)}"), soft_wrap=True)
             return
-
-
-def record_parent(source: str, folder: Path) -> Path | None:
-    """Make the sibling folder that holds the suite's `source` the baseline, and return it."""
-    suite_file, folder = Path(source).resolve(), folder.resolve()
-    parent = suite_file.parent
-    is_sibling = parent != folder and parent.parent == folder.parent
-    if suite_file.name == store.SUITE_FILE and is_sibling and (parent / store.RUNS_FILE).is_file():
-        with suppress(InputError, OSError):  # The results matter more.
-            update_notes(folder, parent=parent.name)
-        return parent
-    return None
-
-
-def with_rate_of_parent(
-    suite: Suite, source: str | Path, overridden: Collection[str] = ()
-) -> Suite:
-    """Return a suite that prefers the reference rate of the result folder that its file is in."""
-    is_rerun = suite.load and Path(source).name == store.SUITE_FILE
-    if is_rerun and "reference_rate_rps" not in overridden:
-        with suppress(ResultsError):  # The folder may have no runs yet.
-            folder = Path(source).parent
-            measured_rps = reference_order(Sweep(store.read_runs(folder), folder).runs)[:1]
-            # A preferred rate that the peaks ruled out is above the measured one.
-            rate_rps = min(filter(None, [*measured_rps, suite.reference_rate_rps]), default=0.0)
-            return replace(suite, reference_rate_rps=rate_rps)
-    return suite
 
 
 def _hardware_at(address: str | None) -> RealHardware:

@@ -18,21 +18,19 @@ import pandas as pd
 from rich.text import Text
 
 from actors.runtime.cores import available_cores
-from experiments.runner import backends
-from experiments.runner.former_defaults import with_defaults_of_folder
+from experiments.runner.backends import Backends
 from experiments.runner.observer import SweepObserver
 from experiments.runner.on_ray.address_line import AddressLine
 from experiments.runner.on_ray.placement_floor import PlacementFloor
 from experiments.runner.on_ray.ray_address import describe_place, find_cluster
-from experiments.runner.open_backends import OpenBackends
 from experiments.runner.plan import Forecast, Plan
 from experiments.runner.precision_plan import PrecisionPlan
+from experiments.runner.preparation import PreparedSweep
 from experiments.runner.progress.machine_pace import slowness
 from experiments.runner.progress.monitor import ProgressWriter
 from experiments.runner.progress.progress_display import ProgressDisplay, warn_of_other_version
 from experiments.runner.progress.state import CommandProgress
 from experiments.runner.progress.time_estimate import Pace
-from experiments.runner.rerun import with_rate_of_parent
 from experiments.runner.suite_plan import first_stage, placed_runs_of, plan_of, rows_of, searches_of
 from experiments.runner.sweep import Backend, drive, has_changed_files
 from experiments.schema.rows import Run
@@ -42,9 +40,7 @@ from experiments.storage import progress_file, store
 from experiments.storage.placements import MISPLACED, misplaced_ids
 from experiments.storage.store import RUNS_FILE, ResultsWriter
 from experiments.suite import RunSpec, Suite, expand
-from experiments.suite.overrides import Overrides
-from experiments.suite.parsing import load_possible
-from experiments.suite.run_config import RunConfig, has_peak
+from experiments.suite.run_config import RunConfig
 from experiments.terminal import Terminal
 
 
@@ -73,42 +69,27 @@ class FinishedSuite(NamedTuple):
         return self.is_complete and all(map(is_valid_run, self.rows.values()))
 
 
-def load_runnable(path_or_name: str, overrides: Overrides, console: Terminal) -> Suite:
-    """Load a suite, and warn about the parts of it that cannot run as asked. Raise InputError."""
-    suite, reasons = load_possible(path_or_name, overrides)
-    notes = [f"left out: {reason}" for reason in reasons]
-    if suite.peak and not all(point.faults or has_peak(point) for point in suite.points()):
-        notes.append(
-            "Simulated hosts without a profile have no peak throughput. The search keeps the "
-            "client count, and tunes the other settings until none is a bottleneck."
-        )
-    for note in notes:
-        console.print(note, style="yellow", soft_wrap=True)
-    return with_rate_of_parent(suite, path_or_name, overrides)
-
-
 def run_suite(
-    suite: Suite,
-    folder: Path | None,
+    sweep: PreparedSweep,
     console: Terminal,
     *,
     address: str | None = None,
     parallel: int | None = None,
     command: str | None = None,
 ) -> FinishedSuite:
-    """Run the missing runs of a suite into a folder, by default its own, and show the progress.
+    """Run the missing runs of a sweep, and show the progress.
 
     They run on the cluster that `find_cluster(address)` returns, or else on this machine. At most
     `parallel` simulated runs run at the same time. The messages of KeyboardInterrupt,
     ConnectionFailed and OSError name the `command` that resumes the suite, by default the command
     line of this process.
     """
-    folder = folder or suite.default_folder
-    suite = with_defaults_of_folder(suite, folder)
+    suite, folder = sweep.suite, sweep.folder
     with Command(
         suite.name, folder, console, address=address, parallel=parallel, resume_with=command
     ) as runner:
         finished = runner.run(suite, folder)
+    sweep.record_parent()
     if not runner.has_run:
         print_nothing_to_run(console, suite, finished.runs)
     return finished
@@ -151,9 +132,7 @@ class Command:
         # Resolved once, because `find_cluster` would later find the command's own connection.
         self._address = find_cluster(address) or address
         self._is_on_cluster = find_cluster(address) is not None
-        self._address_line = AddressLine(console)
         self._floor = PlacementFloor()
-        self._parallel = parallel
         self._is_tuning = is_tuning
         self._resume_with = resume_with or this_command()
         self._planned: dict[Path, list[Forecast]] = {}
@@ -169,7 +148,14 @@ class Command:
         self._is_complete = True
         self._with_own_files: set[RunConfig] = set()
         """The runs that must be repeated if the user's files change."""
-        self._backends = OpenBackends(is_exclusive=self._is_on_cluster)
+        self._backends = Backends(
+            self._address,
+            self._monitor.telemetry,
+            parallel,
+            AddressLine(console),
+            self._floor,
+            name,
+        )
         self._opened = ExitStack()
 
     def __enter__(self) -> Self:
@@ -255,17 +241,9 @@ class Command:
     ) -> tuple[Backend, list[RunSpec]]:
         """Show a plan's progress. Return the first backend that its ready runs need, with those."""
         self._show(plan, folder)
-        (backend, runs), *_ = backends.backends_for(
-            ready,
-            self._address,
-            self._monitor.telemetry,
-            self._parallel,
-            self._address_line,
-            self._floor,
-            self._name,
-        )
+        backend, runs = self._backends.open_next(ready)
         self._with_own_files.update(run.config for run in runs if run.config.own_files)
-        return self._backends.use(backend, runs), runs
+        return backend, runs
 
     def _show(self, plan: Plan, folder: Path) -> None:
         """Start the progress bar and file with a plan, or continue them with it."""

@@ -82,6 +82,16 @@ def load_possible(path_or_name: str, overrides: Overrides) -> tuple[Suite, list[
     return replace(suite, cases=possible), list(conflicts_by_case.values())
 
 
+def suite_of_settings(settings: Overrides) -> Suite:
+    """Return the suite that settings describe without a file. Raise InputError."""
+    suite = parse({"name": "sweep"}, settings)
+    if not (suite.base or suite.axes):
+        raise InputError('nothing to run; name a suite, or give settings such as protocol="raft"')
+    if conflicts_by_case := _first_conflicts(suite):
+        raise _conflict_error(suite, conflicts_by_case)
+    return suite
+
+
 def _load(path_or_name: str, overrides: Overrides | Sequence[str]) -> tuple[Suite, dict[str, str]]:
     """Return a suite, and the first conflict between settings in each case that has one."""
     built_in = built_in_suites()

@@ -74,9 +74,6 @@ REVISIONS = (_R0, _R1, _R2, _R3, _R4, _R5, _R6)
 REVISION = REVISIONS[-1].number
 """The current revision. It grows whenever the same settings come to describe a different run."""
 
-PLANNED_SINCE = _R3.number
-MEASURED_SINCE = _R4.number
-
 BEFORE_ADDED: Mapping[str, Any] = {
     # Release 0.1.0.
     "protocol_options": "", "regions": "", "workload": "none", "kv_reads": "get",

@@ -4,7 +4,7 @@ The answer errs on the side of an effect: a user's protocol, system or service m
 None of them is imported here, so stored results can be checked, too.
 """
 
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from msgspec.structs import replace
@@ -123,16 +123,9 @@ def affects(key: str, points: Sequence[RunConfig]) -> bool:
     return any(applies(each, point) for each in keys for point in points)
 
 
-def idle_axes(suite: Suite, stored_axes: Collection[str] = ()) -> Iterator[tuple[str, str]]:
-    """Yield each axis of a suite that affects no point, with the reason and the remedy.
-
-    The axes that the suite's result folder has stored are exempt, so that it can be continued.
-    """
-    keys = [
-        key
-        for key, axis in suite.axes.items()
-        if len(axis) > 1 and DECLARED[key].needs and key not in stored_axes
-    ]
+def idle_axes(suite: Suite) -> Iterator[tuple[str, str]]:
+    """Yield each axis of a suite that affects no point, with the reason and the remedy."""
+    keys = [key for key, axis in suite.axes.items() if len(axis) > 1 and DECLARED[key].needs]
     if not keys:
         return
     points = list(suite.points())
@@ -141,7 +134,7 @@ def idle_axes(suite: Suite, stored_axes: Collection[str] = ()) -> Iterator[tuple
     for key in keys:
         swept = [point for point in points if key not in suite.cases.get(point.case, {})]
         if swept and not affects(key, swept):
-            yield key, f"has no effect, because {why_not(key, swept[0])}; {_remedy(key, swept[0])}"
+            yield key, f"has no effect, because {why_not(key, swept[0])}; {remedy(key, swept[0])}"
 
 
 def why_not(key: str, config: RunConfig) -> str:
@@ -154,12 +147,13 @@ def why_not(key: str, config: RunConfig) -> str:
     return f"{config.protocol} does not use it"
 
 
-def _remedy(key: str, config: RunConfig) -> str:
+def remedy(key: str, config: RunConfig) -> str:
+    """Return a clause that names the setting that was probably meant, if there is one."""
     meant = DECLARED[key].mistaken_for
     # The other setting is no help on another backend, or if the run lacks the same for it.
     if meant and not _unmet_needs(meant, config) & (Needs.RAY | _unmet_needs(key, config)):
         return f"did you mean {meant}?"
-    return "leave it out"
+    return "leave it out."
 
 
 def _unmet_needs(key: str, config: RunConfig) -> Needs:

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from actors.notation.formatting import joined
 from experiments.analysis.comparison_table.answer_form import answer
 from experiments.analysis.comparison_table.table import ComparisonTable
 from experiments.analysis.sweep import Sweep
@@ -25,7 +26,7 @@ class Headline(NamedTuple):
     further_conditions: Sequence[str]
     """The conditions that do not fit among the tags."""
     answer: str
-    """Empty if none of the four forms holds."""
+    """The form that holds, if one does, and a sentence for each axis without effect."""
 
     @property
     def conditions(self) -> str:
@@ -45,6 +46,8 @@ def headline_of(sweep: Sweep, table: ComparisonTable | None) -> Headline:
     about_runs += tags.without_effect(table)
     found = answer(table)
     line = answer_line(table, found, change_phrase(sweep.runs)) if found else ""
+    idle = (f"{each.key} has no effect; {each.remedy}" for each in table.unaffected if each.are_all)
+    line = joined(line, *idle)
     conditions = tags.conditions(table.points)
     needed = [title, line, *(tag.text for tag in about_runs)]
     shown = len(conditions)

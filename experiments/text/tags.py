@@ -9,7 +9,6 @@ import pandas as pd
 from actors.notation.formatting import counted, listed
 from actors.protocols.config import CPU_COSTS
 from experiments.analysis.comparison_table.table import ComparisonTable
-from experiments.analysis.comparison_table.unaffected import unaffected
 from experiments.analysis.estimates.ratio import TIE_SHARE
 from experiments.analysis.regions import place_in_regions
 from experiments.analysis.sweep import Sweep
@@ -196,7 +195,7 @@ def _outcomes(runs: pd.DataFrame, *, is_undecided: bool) -> Iterator[Tag]:
 
 def without_effect(table: ComparisonTable) -> Iterator[Tag]:
     """Yield a tag for each varied setting that does not affect every protocol."""
-    for each in unaffected(table.points, table.question):
+    for each in table.unaffected:
         noun = setting_names.setting_noun(each.key, table.points["service"])
         if each.are_all:
             yield Tag(f"{noun}: no effect", "warning", f"It has no effect, because {each.reason}.")

@@ -14,11 +14,11 @@ import pytest
 from dashboards.summary import findings_of
 from experiments.analysis.sweep import Sweep
 from experiments.analysis.warnings.result_checks import at_percentile, check_results, group_by_rule
-from experiments.cli.result_table import print_result
 from experiments.storage import store
 from experiments.terminal import Terminal
 from experiments.text.methods.paragraph import methods_paragraph
 from experiments.text.methods.references import PLAIN
+from experiments.text.result_table import print_result
 from tests.support.results.result_set import at_peak, runs_of
 
 RELEASED = Path(__file__).parents[1] / "released"

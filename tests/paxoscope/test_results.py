@@ -38,11 +38,11 @@ def test_a_notebook_displays_results_as_their_table(
 
 @pytest.mark.system
 def test_results_are_printed_as_their_finding_and_warnings(results: Results) -> None:
-    first, *_, last = str(results).splitlines()
-    assert first == results.findings.sentence
+    *_, answer, last = str(results).splitlines()
+    assert answer == results.findings.sentence
     assert last == f"12 runs in {results.folder}"
     broken = Results(results.folder, failed(results.runs, 0, safety="two values"))
-    assert "error: " in str(broken)
+    assert "error" in str(broken)
     assert "safety" in str(broken)
     assert "two values" in str(broken)
 

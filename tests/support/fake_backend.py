@@ -1,12 +1,15 @@
 """A backend without a cluster. It computes its measurements from the configuration."""
 
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import nullcontext
 from functools import partial
 from typing import Self
 
 import pandas as pd
+import pytest
 
 from experiments.metrics.run_result import RunResult
+from experiments.runner.backends import Backends
 from experiments.runner.events import Ended, RunEvent, Started
 from experiments.runner.sweep import execute
 from experiments.schema.tables import (
@@ -78,3 +81,15 @@ class FakeBackend:
             yield Started(run)
             self.ran.append(run.config)
             yield Ended(run, execute(partial(self._behave, run.config)))
+
+
+def use_fake_backends(monkeypatch: pytest.MonkeyPatch, create: Callable[..., FakeBackend]) -> None:
+    """Make each sweep open `create(address)`, whatever its runs need."""
+    monkeypatch.setattr(Backends, "_check", lambda *_: None)
+    monkeypatch.setattr(Backends, "_create", lambda backends, _: create(backends.address))
+
+
+def leave_backends_closed(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Let `Backends` choose real backends, which neither start nor connect."""
+    create = Backends._create
+    monkeypatch.setattr(Backends, "_create", lambda *arguments: nullcontext(create(*arguments)))

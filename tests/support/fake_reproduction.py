@@ -5,7 +5,6 @@ from pathlib import Path
 from typer.testing import CliRunner, Result
 
 from experiments.cli.app import app
-from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig
 from tests.support.fake_backend import FakeBackend, measured
 
@@ -19,12 +18,10 @@ class Stage:
         self.backends: list[FakeBackend] = []
         self.addresses: list[str | None] = []
 
-    def backends_for(
-        self, runs: list[RunSpec], address: str | None, *_: object
-    ) -> list[tuple[FakeBackend, list[RunSpec]]]:
+    def backend(self, address: str | None) -> FakeBackend:
         self.addresses.append(address)
         self.backends.append(FakeBackend(self.behave))
-        return [(self.backends[-1], runs)]
+        return self.backends[-1]
 
     def run(self, *options: str) -> Result:
         return invoke("reproduce", "--out", str(self.folder), *options)

@@ -8,7 +8,7 @@ from threading import Event, Thread
 
 from dashboards import folder_report
 from dashboards.app.background import failure_reason
-from experiments.errors import ConnectionFailed, InputError, brief
+from experiments.errors import ConnectionFailed, ExportFailed, InputError, brief
 from experiments.jobs.job_client import POLL_S, RayJobClient, exit_code, has_failed
 from experiments.jobs.job_results import results_of
 from experiments.jobs.mirror import JobMirror, missing_results
@@ -60,7 +60,7 @@ class Follower:
         download = self._keep_following()
         self.is_done = True
         if download and download.is_reportable:
-            with suppress(InputError, OSError):  # The pages need no report file.
+            with suppress(InputError, ExportFailed, OSError):  # The pages need no report file.
                 folder_report.write(self._folder)
 
     def _keep_following(self) -> Download | None:

@@ -64,7 +64,7 @@ def _reading_in_suite(result: Review, key: str, typed: list[str]) -> Reading:
         return Reading(typed, f"{remark} has its own value.")
     remarks = [] if values else [_default(result, key)]
     if problem := result.idle_axes.get(key):
-        remarks.append(f"This setting {problem}" + ("" if problem.endswith("?") else "."))
+        remarks.append(f"This setting {problem}")
     if setting_cases:
         remarks.append(f"Overridden in {len(setting_cases)} of the {len(cases)} cases.")
     return Reading(typed, " ".join(remarks).strip())

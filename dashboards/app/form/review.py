@@ -29,8 +29,8 @@ from dashboards.app.form.run_on import BACKEND, CLUSTER
 from experiments.errors import InputError, brief
 from experiments.jobs.cluster_state import ClusterState
 from experiments.jobs.job_file import read_jobs
-from experiments.runner.rerun import HardwareChange, hardware_change, with_rate_of_parent
-from experiments.storage.store import SUITE_FILE
+from experiments.runner.preparation import prepare_sweep
+from experiments.runner.rerun import HardwareChange, hardware_change
 from experiments.suite import RunConfig, Suite, parse
 from experiments.suite.run_config import Value, conflicts, has_peak
 from experiments.suite.scope import idle_axes
@@ -124,9 +124,9 @@ def review(
         result.errors[NAME] = str(error)
     else:
         result.suite = replace(result.suite, name=result.destination.suite_name)
-    is_rerun = origin.kind == "folder" and not (result.destination and result.destination.continued)
+    is_rerun = origin.kind == "folder" and result.destination and not result.destination.continued
     if is_rerun and size.has_automatic_rates(result.suite):
-        result.suite = with_rate_of_parent(result.suite, root / origin.name / SUITE_FILE)
+        result.suite = prepare_sweep(result.suite, root / name, origin=root / origin.name).suite
     return result
 
 

@@ -152,6 +152,8 @@ def answer(table: ComparisonTable) -> Answer | None:
 def _forms(table: ComparisonTable) -> Sequence[Callable[[_Section], Form | None]]:
     """Return the forms that apply to the subject, the most informative first."""
     subject = table.question.subject
+    if table.has_idle_subject:  # Only the protocols can be compared.
+        return _speedup, _tie
     if subject == table.question.load:  # More load is expected to change the measure.
         return _speedup, _lead, _enough, _tie
     if subject == FOLDER:  # That a change has no effect answers a comparison with a baseline.

@@ -15,6 +15,7 @@ from typing import Any
 import pandas as pd
 
 from experiments.analysis.comparison_table.question import Question
+from experiments.analysis.comparison_table.unaffected import Unaffected, unaffected
 from experiments.analysis.estimates.cell import Cell
 from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.ratio import Ratio
@@ -132,6 +133,16 @@ class ComparisonTable:
         distinct = {contender for contender, _ in self._curves}
         return self._sorted(distinct, self.question.contender.keys)
 
+    @cached_property
+    def unaffected(self) -> Sequence[Unaffected]:
+        """The varied settings that do not affect every protocol."""
+        return list(unaffected(self.points, self.question))
+
+    @property
+    def has_idle_subject(self) -> bool:
+        """Whether no run reads the subject. Its values are then neither different nor tied."""
+        return any(each.are_all and each.key == self.question.subject for each in self.unaffected)
+
     def values(self, key: str) -> list[Any]:
         """Return the values of one of the `keys` across the `rows`, in order."""
         distinct = {row.settings[key] for row in self.rows}
@@ -210,7 +221,7 @@ class ComparisonTable:
             row = by_place[place]
             if row.contender != self.contenders[0]:
                 row.baseline = by_place.get((*row.settings.values(), *self.contenders[0]))
-        if subject in keys and places:
+        if subject in keys and places and not self.has_idle_subject:
             at = keys.index(subject)
             order = suite_order.sort_key(self.points, subject)
             first = min({place[at] for place in places}, key=order)

@@ -13,9 +13,9 @@ from experiments.analysis.variation import PROTOCOL, UMBRELLAS, Variation
 from experiments.schema.peak_roles import as_asked
 from experiments.schema.points import varying_settings
 from experiments.schema.rows import points_in
-from experiments.schema.variants import Variant, with_variants
+from experiments.schema.variants import Variant
 from experiments.suite.run_config import KINDS, NAMES, RunConfig, config_of
-from experiments.suite.scope import affects, why_not
+from experiments.suite.scope import affects, remedy, why_not
 
 
 class Unaffected(NamedTuple):
@@ -25,18 +25,18 @@ class Unaffected(NamedTuple):
     protocols: Sequence[str]
     reason: str
     """A clause that says why, for the first of them."""
+    remedy: str
     are_all: bool
     """Whether these are all protocols of the sweep."""
 
 
 def unaffected(points: pd.DataFrame, question: Question) -> Iterator[Unaffected]:
-    """Yield each dimension of a sweep that leaves some protocols alone."""
-    points = with_variants(points)
-    variation = Variation(as_asked(points))
+    """Yield each dimension of a sweep that leaves some protocols alone. `points` have variants."""
     by_protocol = dict(list(points.groupby(PROTOCOL, sort=False)))
     for dimension in question.dimensions:
         keys = dimension.keys
         if dimension.key in UMBRELLAS:
+            variation = Variation(as_asked(points))
             keys += [key for key in variation.keys if variation.stands_for(dimension.key, key)]
         settings = [key for key in dict.fromkeys(keys) if key in KINDS and key not in NAMES]
         idle = {
@@ -47,7 +47,8 @@ def unaffected(points: pd.DataFrame, question: Question) -> Iterator[Unaffected]
         if idle:
             key, config = next(iter(idle.values()))
             name = dimension.key if dimension.key in KINDS and dimension.key != "case" else key
-            yield Unaffected(name, list(idle), why_not(key, config), len(idle) == len(by_protocol))
+            are_all = len(idle) == len(by_protocol)
+            yield Unaffected(name, list(idle), why_not(key, config), remedy(key, config), are_all)
 
 
 def _idle_setting(points: pd.DataFrame, keys: Sequence[str]) -> tuple[str, RunConfig] | None:

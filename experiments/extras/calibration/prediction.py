@@ -9,6 +9,7 @@ from typing import NamedTuple
 
 from experiments.errors import InputError, RunFailed
 from experiments.metrics.health import failure_reason
+from experiments.runner.preparation import prepare_sweep
 from experiments.runner.suite_run import run_suite
 from experiments.schema.bottleneck_names import bottleneck_name
 from experiments.schema.rows import Run
@@ -85,7 +86,9 @@ def _run_cases(
     suite: Suite, folder: Path, console: Terminal, address: str | None
 ) -> dict[str, Run]:
     """Return the run of each case of a suite. Raise RunFailed if one is not valid."""
-    runs = run_suite(suite, folder / suite.name, console, address=address).rows.values()
+    runs = run_suite(
+        prepare_sweep(suite, folder / suite.name, console), console, address=address
+    ).rows.values()
     for run in runs:
         if not is_valid_run(run):
             raise RunFailed(f"{run['case']}: {failure_reason(run)}")

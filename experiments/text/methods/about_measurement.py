@@ -29,7 +29,7 @@ from experiments.schema.peak_roles import AT as AT_PEAK
 from experiments.schema.points import POINT
 from experiments.schema.rows import Run, runs_in
 from experiments.schema.validity import is_valid
-from experiments.suite.revisions import MEASURED_SINCE
+from experiments.suite.revisions import revision_of
 from experiments.suite.run_config import WINDOW_ERROR_MAX
 from experiments.text.methods.clauses import for_each, protocol_names
 from experiments.text.methods.references import cite
@@ -123,7 +123,7 @@ def steady_state(runs: pd.DataFrame) -> Iterator[str]:
 def _run_length_rule(run: Run) -> str:
     """Return how long a run lasted, by the stopping rule of the release that stored it."""
     criterion = "until omitting any third of the measurement changed the throughput and the"
-    if run["revision"] >= MEASURED_SINCE:
+    if revision_of(run["revision"]).awaits_p99:
         change_share = CHANGE_SHARE_MAX if run["backend"] == "simulation" else WINDOW_ERROR_MAX
         return (
             f"lasted, up to a time limit, {criterion} percentiles by at most "

@@ -5,7 +5,7 @@ import pytest
 from actors.systems.registry import find_protocol, is_system, name_of
 from experiments.errors import InputError
 from experiments.extras.checking.case_options import check_protocols
-from experiments.runner.backends import backends_for
+from experiments.runner.backends import check_runs
 from experiments.suite import Suite, expand
 from tests.support import tutorial_system
 
@@ -48,20 +48,20 @@ def test_a_missing_program_names_its_package(monkeypatch: pytest.MonkeyPatch) ->
     monkeypatch.setenv("PATH", "")
     runs = expand(Suite(name="one", base={"protocol": "etcd"}))  # It can still be submitted.
     with pytest.raises(InputError, match="etcd-server"):
-        backends_for(runs, None)
+        check_runs(runs, None)
 
 
 def test_a_system_refuses_its_settings_before_any_run(folder: Path) -> None:
     picky = 'SYSTEM = SYSTEM._replace(name="picky", refusal=lambda _, __, local: "far" * local)\n'
     (folder / "picky.py").write_text((folder / "tiny.py").read_text() + picky)
     with pytest.raises(InputError, match="picky: far"):
-        backends_for(expand(Suite(name="one", base={"protocol": "picky"})), None)
+        check_runs(expand(Suite(name="one", base={"protocol": "picky"})), None)
 
 
 def test_links_are_cut_only_on_a_test_bed(folder: Path) -> None:
     runs = expand(Suite(name="one", base={"protocol": "tiny", "faults": "1 cut host 1"}))
     with pytest.raises(InputError, match="testbed run"):
-        backends_for(runs, None)
+        check_runs(runs, None)
 
 
 def test_the_checker_refers_to_runs_with_faults() -> None:

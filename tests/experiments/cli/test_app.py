@@ -17,7 +17,6 @@ from typer.testing import CliRunner, Result
 
 from experiments import __version__
 from experiments.analysis.estimates.points import aggregate_repeats
-from experiments.cli import result_table
 from experiments.cli.app import app
 from experiments.errors import ConnectionFailed, RunFailed
 from experiments.metrics.run_result import RunResult
@@ -27,6 +26,7 @@ from experiments.storage import environment, store
 from experiments.storage.store import ResultsWriter
 from experiments.suite import RunSpec, Suite, built_in_suites
 from experiments.suite.run_config import DECLARED, KINDS, RunConfig
+from experiments.text import result_table
 from tests.support.fake_backend import FakeBackend, measured
 
 SUITE = """

@@ -1,7 +1,6 @@
 """`paxoscope tune` on a backend that needs no cluster."""
 
 import math
-from collections.abc import Sequence
 from pathlib import Path
 from queue import SimpleQueue
 
@@ -14,12 +13,11 @@ from experiments.cli.app import app
 from experiments.metrics.run_result import RunResult
 from experiments.runner import tuning as search
 from experiments.runner.suite_run import Command
-from experiments.runner.sweep import Backend
 from experiments.storage import progress_file, store
-from experiments.suite import RunSpec, expand, load_suite, parse
+from experiments.suite import expand, load_suite, parse
 from experiments.suite.run_config import RunConfig
 from experiments.terminal import Terminal
-from tests.support.fake_backend import FakeBackend, measured
+from tests.support.fake_backend import FakeBackend, measured, use_fake_backends
 
 pytestmark = pytest.mark.system
 
@@ -58,11 +56,9 @@ class Tuning:
         self.suite.write_text(SUITE)
         self.backends: list[FakeBackend] = []
 
-    def backends_for(
-        self, runs: Sequence[RunSpec], *_: object
-    ) -> list[tuple[Backend, Sequence[RunSpec]]]:
+    def backend(self, _: str | None) -> FakeBackend:
         self.backends.append(FakeBackend(_behave))
-        return [(self.backends[-1], runs)]
+        return self.backends[-1]
 
     def run(self, *options: str) -> Result:
         arguments = ["tune", str(self.suite), "--out", str(self.out), *options]
@@ -72,7 +68,7 @@ class Tuning:
 @pytest.fixture
 def tuning(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Tuning:
     tuning = Tuning(tmp_path)
-    monkeypatch.setattr("experiments.runner.backends.backends_for", tuning.backends_for)
+    use_fake_backends(monkeypatch, tuning.backend)
     return tuning
 
 

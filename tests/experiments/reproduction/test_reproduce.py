@@ -12,7 +12,6 @@ from experiments.errors import RunFailed
 from experiments.metrics.run_result import RunResult
 from experiments.reproduction.claims import in_groups
 from experiments.reproduction.groups import PAPER
-from experiments.runner import backends
 from experiments.runner.progress.suite_estimate import expected_total_s
 from experiments.runner.progress.time_estimate import expected_s
 from experiments.runner.search import peak_settings
@@ -24,7 +23,7 @@ from experiments.storage.store import ResultsWriter
 from experiments.suite import load_suite
 from experiments.suite.evaluations import SUITES
 from experiments.suite.run_config import RunConfig
-from tests.support.fake_backend import measured
+from tests.support.fake_backend import measured, use_fake_backends
 from tests.support.fake_reproduction import Stage, invoke
 
 
@@ -43,7 +42,7 @@ def reproduced(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stage]:
     """Reproduce one figure, for all tests that read the results or run the command again."""
     stage = Stage(tmp_path_factory.mktemp("reproduction") / "out")
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(backends, "backends_for", stage.backends_for)
+        use_fake_backends(patch, stage.backend)
         patch.setattr(sys, "argv", ["x", "reproduce", "--out", "a folder"])
         options = *QUICK_CLIENTS, "--backend", "ray", "--address", "head:6379"
         result = stage.run(*options)

@@ -1,6 +1,6 @@
 import io
 from collections import Counter
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
@@ -11,14 +11,14 @@ from experiments.analysis.estimates.ratio import times_of
 from experiments.cli.run import print_outcome
 from experiments.errors import RunFailed
 from experiments.metrics.run_result import RunResult
-from experiments.runner import backends
 from experiments.runner.precision_plan import PrecisionPlan
+from experiments.runner.preparation import prepare_sweep
 from experiments.runner.suite_run import run_suite
 from experiments.storage import store
-from experiments.suite import RunSpec, Suite
+from experiments.suite import Suite
 from experiments.suite.run_config import RunConfig
 from experiments.terminal import Terminal
-from tests.support.fake_backend import FakeBackend, measured
+from tests.support.fake_backend import FakeBackend, measured, use_fake_backends
 
 SUITE = Suite(
     name="s",
@@ -69,15 +69,9 @@ class Sweeps:
     def run(self, behave: Behaviour, suite: Suite = SUITE) -> list[str]:
         """Run what is missing; return the protocols of these runs in order."""
         backend = FakeBackend(behave)
-
-        def backends_for(
-            runs: Sequence[RunSpec], *_: object
-        ) -> list[tuple[FakeBackend, Sequence[RunSpec]]]:
-            return [(backend, runs)]
-
-        self.monkeypatch.setattr(backends, "backends_for", backends_for)
+        use_fake_backends(self.monkeypatch, lambda _: backend)
         console = Terminal(file=self.screen, width=200)
-        ended = run_suite(suite, self.folder, console)
+        ended = run_suite(prepare_sweep(suite, self.folder), console)
         assert ended.is_complete
         print_outcome(console, ended)
         return [config.protocol for config in backend.ran]

@@ -10,8 +10,8 @@ from actors import operating_system
 from dashboards.app.form import origins
 from dashboards.app.form.fields import NAME
 from dashboards.app.form.review import review
-from experiments.runner.rerun import hardware_change, record_parent, warn_of_other_hardware
-from experiments.storage.notes import read_notes
+from experiments.runner.preparation import prepare_sweep
+from experiments.runner.rerun import hardware_change, warn_of_other_hardware
 from experiments.suite import Suite
 from experiments.terminal import Terminal
 from experiments.testbed import cgroups, testbed
@@ -40,7 +40,7 @@ def test_the_terminal_wraps_the_typed_command_in_the_stored_test_bed(
 ) -> None:
     typed = ["paxoscope", "run", str(on_test_bed / "suite.toml"), "--out", "once more"]
     words = [*typed[1:], "--address", "local"]
-    warn_of_other_hardware(Terminal(), SUITE, words, source=typed[2], out=None, address="local")
+    warn_of_other_hardware(Terminal(), prepare_sweep(typed[2], None), words, "local")
     wanted = f"testbed run --hosts 5 --rate-mbit-s 10 --cores 0.25 -- {shlex.join(typed)}\n"
     assert capsys.readouterr().out.endswith(wanted)
 
@@ -86,13 +86,3 @@ def test_the_form_adds_no_local_runs_to_a_test_bed_result(on_test_bed: Path) -> 
 def test_a_comparison_names_a_dropped_test_bed() -> None:
     (difference,) = differences(sweep_of().assign(**TEST_BED), sweep_of().assign(**HERE))
     assert "10 Mbit/s" in difference.before
-
-
-def test_a_rerun_gets_a_parent_but_a_continued_sweep_does_not(on_test_bed: Path) -> None:
-    again = on_test_bed.with_name("again")
-    again.mkdir()
-    parents = [
-        record_parent(str(on_test_bed / "suite.toml"), each) for each in (again, on_test_bed)
-    ]
-    assert parents == [on_test_bed.resolve(), None]
-    assert (read_notes(again).parent, read_notes(on_test_bed).parent) == ("bed", "")

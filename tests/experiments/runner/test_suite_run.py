@@ -8,20 +8,19 @@ from pathlib import Path
 from queue import SimpleQueue
 
 import pytest
-from msgspec.structs import replace
 
 from experiments.jobs import job_file
-from experiments.runner import backends, suite_run
+from experiments.runner import suite_run
 from experiments.runner.observer import SweepObserver
-from experiments.runner.open_backends import OpenBackends
+from experiments.runner.preparation import prepare_sweep
 from experiments.runner.progress import monitor
 from experiments.runner.suite_run import Command
 from experiments.storage import progress_file, store
 from experiments.storage.journal import Row
 from experiments.storage.progress_file import PROGRESS_FILE, UNFINISHED_FILE, Progress
-from experiments.suite import RunSpec, Suite, expand
+from experiments.suite import RunSpec, Suite
 from experiments.terminal import Terminal
-from tests.support.fake_backend import FakeBackend
+from tests.support.fake_backend import FakeBackend, use_fake_backends
 
 FIRST = Suite(name="first", description="Two loads.", axes={"clients": [1, 2]})
 SECOND = Suite(name="second", description="Three loads.", axes={"clients": [1, 2, 3]})
@@ -35,14 +34,14 @@ PEAKS = Suite(
 
 @pytest.fixture
 def made(monkeypatch: pytest.MonkeyPatch) -> list[FakeBackend]:
-    """Return the list of the backends that sweeps were offered."""
+    """Return the list of the backends that sweeps have opened."""
     made: list[FakeBackend] = []
 
-    def backends_for(runs: Sequence[RunSpec], *_: object) -> list[tuple[FakeBackend, object]]:
+    def backend(_: str | None) -> FakeBackend:
         made.append(FakeBackend())
-        return [(made[-1], runs)]
+        return made[-1]
 
-    monkeypatch.setattr(backends, "backends_for", backends_for)
+    use_fake_backends(monkeypatch, backend)
     return made
 
 
@@ -60,7 +59,7 @@ def run_all(folder: Path, *suites: Suite, observers: Sequence[SweepObserver] = (
 @pytest.mark.usefixtures("made")
 def test_a_local_sweep_ends_the_wait_for_a_job(tmp_path: Path) -> None:
     job_file.add_job(tmp_path, "earlier")
-    suite_run.run_suite(FIRST, tmp_path, Terminal(file=io.StringIO()))
+    suite_run.run_suite(prepare_sweep(FIRST, tmp_path), Terminal(file=io.StringIO()))
     assert job_file.read_jobs(tmp_path) is None
 
 
@@ -170,25 +169,6 @@ def test_a_command_without_runs_removes_what_a_killed_one_has_left(tmp_path: Pat
 @pytest.mark.long
 def test_all_sweeps_use_the_backend_of_the_first(tmp_path: Path, made: list[FakeBackend]) -> None:
     run_all(tmp_path, FIRST, SECOND)
-    assert [len(backend.ran) for backend in made] == [5, 0]
+    assert [len(backend.ran) for backend in made] == [5]
     assert not made[0].is_open
     assert len(store.read_runs(tmp_path / "second")) == 3
-
-
-def test_a_changed_file_of_the_user_gets_new_workers() -> None:
-    run = expand(FIRST)[0]
-    changed = run._replace(config=replace(run.config, own_files="other"))
-    opened, first, second = OpenBackends(), FakeBackend(), FakeBackend()
-    opened.use(first, [run])
-    assert opened.use(second, [changed]) is second
-    assert not first.is_open
-
-
-def test_a_cluster_has_one_open_backend_at_a_time() -> None:
-    class OtherBackend(FakeBackend):
-        pass
-
-    opened, first, runs = OpenBackends(is_exclusive=True), FakeBackend(), expand(FIRST)
-    assert opened.use(first, runs) is opened.use(FakeBackend(), runs)
-    assert opened.use(OtherBackend(), runs).is_open
-    assert not first.is_open

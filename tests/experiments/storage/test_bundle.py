@@ -12,13 +12,12 @@ from typer.testing import CliRunner, Result
 
 from experiments.cli.app import app
 from experiments.errors import InputError
-from experiments.runner import backends as backends_module
 from experiments.runner.sweep import run_all
 from experiments.storage import bundle
 from experiments.storage.store import ResultsWriter
 from experiments.storage.table_files import encode
-from experiments.suite import RunSpec, Suite, expand
-from tests.support.fake_backend import FakeBackend
+from experiments.suite import Suite, expand
+from tests.support.fake_backend import FakeBackend, use_fake_backends
 
 
 @pytest.fixture
@@ -145,11 +144,11 @@ def test_an_unpacked_reproduction_can_be_continued(
     """Finished runs are not repeated, and a reproduction of another kind is refused."""
     backends: list[FakeBackend] = []
 
-    def backends_for(runs: list[RunSpec], *_: object) -> list[tuple[FakeBackend, list[RunSpec]]]:
+    def backend(_: str | None) -> FakeBackend:
         backends.append(FakeBackend())
-        return [(backends[-1], runs)]
+        return backends[-1]
 
-    monkeypatch.setattr(backends_module, "backends_for", backends_for)
+    use_fake_backends(monkeypatch, backend)
     quick = ("reproduce", "--quick", "--figure", "throughput-clients", "--out")
     assert _paxoscope(*quick, tmp_path / "here").exit_code == 0
     archive = bundle.write(tmp_path / "here")

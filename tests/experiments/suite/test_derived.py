@@ -7,7 +7,7 @@ import pytest
 import paxoscope
 from experiments.analysis.last_suite import is_of_last_suite
 from experiments.analysis.variation import swept_settings
-from experiments.runner.former_defaults import with_defaults_of_folder
+from experiments.runner.preparation import prepare_sweep
 from experiments.storage import store
 from experiments.suite import Suite
 from experiments.suite.run_config import RunConfig, first_conflict
@@ -67,7 +67,7 @@ def test_an_older_folder_keeps_its_runs_and_their_meaning(tmp_path: Path) -> Non
 @pytest.mark.system
 def test_the_first_disk_in_an_older_folder_is_used(tmp_path: Path) -> None:
     run(tmp_path, revision=3)
-    suite = with_defaults_of_folder(Suite(name="a", base={"disk": "ssd"}), tmp_path / "out")
+    suite = prepare_sweep(Suite(name="a", base={"disk": "ssd"}), tmp_path / "out").suite
     assert next(suite.points()).crash_model == "full"
 
 

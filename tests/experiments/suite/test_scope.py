@@ -7,10 +7,7 @@ import pytest
 
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.traits import Needs
-from experiments.errors import InputError
-from experiments.runner.former_defaults import with_defaults_of_folder
 from experiments.runner.simulated.simulated_backend import simulate
-from experiments.storage import store
 from experiments.suite import parse
 from experiments.suite.run_config import DECLARED, KINDS, first_conflict
 from experiments.suite.scope import affects, applies, idle_axes
@@ -247,12 +244,3 @@ def test_a_users_protocol_may_read_any_setting(tmp_path, monkeypatch):
         'PROTOCOL = Protocol("scoped", "JPaxos again", JPaxosReplica)\n'
     )
     assert not list(idle_axes(suite_with({"ack_delay_ms": [0, 5]}, protocol="scoped")))
-
-
-def test_an_idle_axis_is_refused_unless_the_folders_runs_have_it(tmp_path):
-    suite = suite_with({"cores_per_host": [1, 8]}, **CPU)
-    with pytest.raises(InputError, match=r"cores_per_host.*modelled_cores"):
-        with_defaults_of_folder(suite, tmp_path)
-    (tmp_path / store.RUNS_FILE).touch()
-    (tmp_path / store.SUITE_FILE).write_text(f"revision = 5\n{suite.to_toml()}")
-    assert with_defaults_of_folder(suite, tmp_path).axes == suite.axes

@@ -22,6 +22,7 @@ import psutil
 import pytest
 from rich.text import Text
 
+import paxoscope
 from experiments.errors import InputError
 from experiments.storage import store
 from experiments.storage.reproduction_files import read_scores
@@ -329,7 +330,10 @@ def test_the_paper_is_reproduced_with_the_commands_of_the_guide(
 
     output = laptop.run(submit + options, timeout_s=REPRODUCTION_S)
     assert f"on the Ray cluster at {head}:6379" in output
-    assert "ray rsync-down" in output
+    (printed_fetch,) = (line for line in output.splitlines() if "ray rsync-down" in line)
+    laptop.run(printed_fetch)
+    assert (laptop.checkout / "cluster-results/reproduction-quick/report.html").is_file()
+    shutil.rmtree(laptop.checkout / "cluster-results")
     output, nodes = laptop.sweep()
     assert f"on the Ray cluster at {head}:6379" in output
     assert nodes == [3]
@@ -362,7 +366,17 @@ def test_the_commands_of_the_readme_measure_the_machines(laptop: Laptop) -> None
     laptop.run(up)
     output = laptop.run(submit, timeout_s=REPRODUCTION_S)
     assert {*_announced_addresses(output)} == {*map(laptop.hosts.address, laptop.hosts.names)}
-    runs = store.read_runs(laptop.hosts.home("host-0") / "results/real_hosts")
+    print(output)
+    (fetch,) = (line for line in output.splitlines() if "ray rsync-down" in line)
+    laptop.run(fetch)
+    results = paxoscope.load(laptop.checkout / "cluster-results/real_hosts")
+    assert (results.folder / "report.html").stat().st_size > 0
+    for name, row in zip(("JPaxos", "S-Paxos"), results.table().itertuples(), strict=True):
+        (line,) = re.findall(rf"^ {name}  .*", output, re.MULTILINE)
+        numbers = [float(each) for each in re.findall(r"\d[\d.]*", line.replace(",", ""))]
+        assert numbers[0] == pytest.approx(row.throughput_rps, rel=0.01)
+        assert pytest.approx(row.latency_ms_p50, rel=0.01) in numbers
+    runs = results.runs
     assert {*runs["nodes"]} == {3}
     assert {*runs.loc[runs["arrival_rate_rps"] > 0, "protocol"]} == {"jpaxos", "spaxos"}
     assert laptop.hosts.packets_to_outside() == 0

@@ -15,10 +15,10 @@ from experiments.analysis.comparison_table.marks import BY_SERIOUSNESS
 from experiments.analysis.estimates.cell import WARNED
 from experiments.analysis.estimates.estimate import AT_LEAST
 from experiments.analysis.sweep import Sweep
-from experiments.cli.result_table import unstated_warnings
 from experiments.schema import suite_order
 from experiments.suite.overrides import from_texts
 from experiments.text.caveats import Scope
+from experiments.text.result_table import unstated_warnings
 from tests.support.facts import numbers
 from tests.support.results.folders import write_results
 from tests.support.results.table_texts import printed, texts_of

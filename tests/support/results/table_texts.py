@@ -5,8 +5,8 @@ import io
 import pandas as pd
 
 from experiments.analysis.sweep import Sweep
-from experiments.cli.result_table import print_result
 from experiments.terminal import Terminal
+from experiments.text.result_table import print_result
 from experiments.text.text_table import TextTable, text_table_of
 from tests.support.sweeps import without_noise
 

@@ -22,7 +22,7 @@ from dashboards.app.pages.runs import figure_menu, selection_view
 from dashboards.app.pages.runs.figure_menu import Selection
 from dashboards.export import images
 from dashboards.export.recipe import Recipe
-from experiments.errors import InputError
+from experiments.errors import ExportFailed, InputError, exporting
 
 _USUAL_WIDTH = f"{images.COLUMN_CM:g}cm"
 
@@ -89,7 +89,7 @@ def connect(app: Dash, select: Callable[..., Selection], view: Mapping[str, Stat
             return []  # Otherwise the dialog would next open with this figure.
         try:
             return content(select(**shown), width)
-        except InputError as error:
+        except (InputError, ExportFailed) as error:
             return [error_alert("The figure cannot be exported", str(error))]
 
     @app.callback(
@@ -107,10 +107,11 @@ def connect(app: Dash, select: Callable[..., Selection], view: Mapping[str, Stat
             raise PreventUpdate
         try:
             return image(select(**shown), width, ctx.triggered_id["paper"]), None
-        except InputError as error:
+        except (InputError, ExportFailed) as error:
             return None, error_alert("The figure cannot be exported", str(error))
 
 
+@exporting("the figure")
 def content(chosen: Selection, width: str) -> list[Any]:
     """Return the preview, the caption, the command and the code. Raises InputError."""
     chosen, recipe = _recipe(chosen)
@@ -129,6 +130,7 @@ def content(chosen: Selection, width: str) -> list[Any]:
     ]
 
 
+@exporting("the figure")
 def image(chosen: Selection, width: str, ending: str) -> dict[str, Any]:
     """Return a file with this ending, as `dcc.Download` takes it. Raises InputError."""
     if ending not in images.FORMATS:

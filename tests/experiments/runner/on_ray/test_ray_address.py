@@ -10,13 +10,14 @@ from types import SimpleNamespace
 
 import pytest
 
-from experiments.runner.backends import backends_for, worker_pool
+from experiments.runner.backends import Backends, worker_pool
 from experiments.runner.on_ray import ray_address
 from experiments.runner.on_ray.ray_address import describe_place, find_cluster
 from experiments.runner.on_ray.ray_pool import RayWorkerPool
 from experiments.runner.simulated.local_pool import LocalWorkerPool
 from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig
+from tests.support.fake_backend import leave_backends_closed
 
 HEAD = "192.0.2.10:6379"
 
@@ -159,6 +160,7 @@ def test_a_slurm_job_whose_other_nodes_would_idle_gets_one_warning(
     monkeypatch.setenv("SLURM_JOB_NUM_NODES", nodes)
     monkeypatch.setenv("RAY_ADDRESS", variable)
     ray_address._warn_of_slurm_job.cache_clear()
+    leave_backends_closed(monkeypatch)
     for _ in range(2):
-        backends_for([RunSpec("run", config, 0)], given)
+        Backends(given).open_next([RunSpec("run", config, 0)])
     assert ["slurm.sh" in message for message in caplog.messages] == [True] * warnings

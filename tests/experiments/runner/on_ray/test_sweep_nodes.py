@@ -17,6 +17,7 @@ from experiments.runner.on_ray.placement_floor import PlacementFloor
 from experiments.runner.on_ray.ray_backend import NODE_LOSSES_MAX, RayBackend
 from experiments.runner.on_ray.ray_connection import RayConnection
 from experiments.runner.on_ray.sweep_nodes import REPLACEMENT_S, SweepNodes
+from experiments.runner.preparation import prepare_sweep
 from experiments.runner.suite_run import run_suite
 from experiments.runner.sweep import missing_runs, run_all
 from experiments.storage import store
@@ -46,7 +47,9 @@ class Lab(Cloud):
         """Add nodes, run the missing runs, and return the node count of each run of the suite."""
         for _ in range(new_nodes):
             self.launch()
-        finished = run_suite(suite, self.folder, Terminal(file=io.StringIO()), address="local")
+        finished = run_suite(
+            prepare_sweep(suite, self.folder), Terminal(file=io.StringIO()), address="local"
+        )
         return finished.runs["nodes"].to_list()
 
     def crash(self) -> None:

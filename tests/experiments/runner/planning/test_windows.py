@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from experiments.analysis.sweep import Sweep
 from experiments.analysis.variation import matching
 from experiments.runner.planning.windows import with_planned_windows
+from experiments.runner.preparation import prepare_sweep
 from experiments.runner.suite_run import run_suite
 from experiments.runner.sweep import missing_runs
 from experiments.schema.points import varying_settings
@@ -77,7 +78,7 @@ def test_nothing_is_planned_in_the_suites_of_the_paper(name: str) -> None:
 def test_runs_store_their_windows_and_form_one_curve(tmp_path: Path) -> None:
     axes = {"protocol": ["jpaxos", "spaxos"], "clients": [1, 16]}
     suite = parse({"name": "planned", "base": DISTANT | BRIEF, "axes": axes})
-    run_suite(suite, tmp_path, Terminal())
+    run_suite(prepare_sweep(suite, tmp_path), Terminal())
     runs = store.read_runs(tmp_path).set_index(["protocol", "clients"])
     assert (runs["window"]["jpaxos", 1], runs["window"]["jpaxos", 16]) == (2, 16)
     assert not missing_runs(suite, tmp_path)

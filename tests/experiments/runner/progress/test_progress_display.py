@@ -7,7 +7,6 @@ from contextlib import contextmanager
 from rich.table import Table
 
 from experiments.analysis.warnings.result_checks import check_results
-from experiments.cli.run import warnings_table
 from experiments.runner.progress.progress_display import ProgressDisplay
 from experiments.runner.progress.state import CommandProgress
 from experiments.schema.measures import DOWNTIMES
@@ -15,6 +14,7 @@ from experiments.schema.validity import OK
 from experiments.storage.journal import Row
 from experiments.suite import Suite, describe_run, expand
 from experiments.terminal import Terminal
+from experiments.text.warning_table import warnings_table
 from tests.support.progress_views import Broadcast, progress_of
 from tests.support.results.result_set import failed, runs_of
 

@@ -1,0 +1,110 @@
+"""Decides which suite runs into which folder. Every way to start a sweep calls `prepare_sweep`."""
+
+import os
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from actors.operating_system import expand_home
+from experiments.analysis.reference_rate import reference_order
+from experiments.analysis.sweep import Sweep
+from experiments.errors import InputError
+from experiments.storage import store
+from experiments.storage.notes import update_notes
+from experiments.storage.table_files import ResultsError
+from experiments.suite import Suite
+from experiments.suite.overrides import Overrides
+from experiments.suite.parsing import load_possible
+from experiments.suite.revisions import revision_of
+from experiments.suite.run_config import has_peak
+from experiments.suite.scope import idle_axes
+from experiments.terminal import Terminal
+
+
+class PreparedSweep(NamedTuple):
+    """A suite that is ready to run into its folder."""
+
+    suite: Suite
+    folder: Path
+    origin: Path | None = None
+    """The result folder that the suite came from. It may be `folder` itself."""
+
+    @property
+    def parent(self) -> Path | None:
+        """The origin's path from the folder that holds both, if this sweep reruns it."""
+        if self.origin is None or self.origin.resolve() == self.folder.resolve():
+            return None
+        for locate in (os.path.abspath, os.path.realpath):  # Either may be a symbolic link.
+            with suppress(ValueError):
+                return Path(locate(self.origin)).relative_to(Path(locate(self.folder)).parent)
+        return None
+
+    def record_parent(self) -> None:
+        """Make the parent, if any, the default baseline. The folder must exist."""
+        if parent := self.parent:
+            with suppress(InputError, OSError):  # The results matter more.
+                update_notes(self.folder, parent=parent.as_posix())
+
+
+def prepare_sweep(
+    source: str | Suite,
+    out: Path | None,
+    console: Terminal | None = None,
+    overrides: Overrides | None = None,
+    origin: Path | None = None,
+) -> PreparedSweep:
+    """Prepare a sweep without writing anything, and say what will not run as asked.
+
+    `source` is a suite's name or path with `overrides`, or a checked suite with its `origin`. A
+    rerun keeps the origin's reference rate, and a continued folder its defaults. Raise InputError.
+    """
+    overrides = overrides or {}
+    suite, reasons = load_possible(source, overrides) if isinstance(source, str) else (source, [])
+    if isinstance(source, str) and Path(source).name == store.SUITE_FILE:
+        runs_file = expand_home(source).with_name(store.RUNS_FILE)
+        origin = runs_file.parent if runs_file.is_file() else None
+    if origin and suite.load and "reference_rate_rps" not in overrides:
+        suite = _with_rate_of(origin, suite)
+    folder = out or suite.default_folder
+    sweep = PreparedSweep(_with_defaults_of(folder, suite), folder, origin)
+    if console:
+        for note in _notes(suite, sweep, reasons):
+            console.print(note, style="yellow", soft_wrap=True)
+    return sweep
+
+
+def _with_rate_of(origin: Path, suite: Suite) -> Suite:
+    with suppress(ResultsError):  # The folder may have no runs yet.
+        measured_rps = reference_order(Sweep(store.read_runs(origin), origin).runs)[:1]
+        # A preferred rate that the peaks ruled out is above the measured one.
+        rate_rps = min(filter(None, [*measured_rps, suite.reference_rate_rps]), default=0.0)
+        return replace(suite, reference_rate_rps=rate_rps)
+    return suite
+
+
+def _with_defaults_of(folder: Path, suite: Suite) -> Suite:
+    """Return the suite that continues a folder without repeating its runs."""
+    with suppress(ValueError, OSError, TypeError):  # Whoever opens the folder reports it.
+        if (folder / store.RUNS_FILE).is_file():
+            stored = int(store.read_suite(folder).get("revision", 0))
+            return replace(suite, revision=revision_of(stored).continued_by(suite.revision))
+    return suite
+
+
+def _notes(asked: Suite, sweep: PreparedSweep, left_out: Sequence[str]) -> Iterator[str]:
+    suite = sweep.suite
+    yield from (f"left out: {reason}" for reason in left_out)
+    yield from (f"{key} {problem}" for key, problem in idle_axes(suite))
+    if suite.peak and not all(point.faults or has_peak(point) for point in suite.points()):
+        yield (
+            "Simulated hosts without a profile have no peak throughput. The search keeps the "
+            "client count, and tunes the other settings until none is a bottleneck."
+        )
+    if suite != asked and list(suite.points()) != list(asked.points()):
+        yield (
+            f"{sweep.folder} keeps the defaults of the release that created it; "
+            "for the current defaults, choose a new folder with --out"
+        )
