@@ -23,7 +23,8 @@ from ray.exceptions import (
 
 from actors.cluster import ray_nodes
 from actors.cluster.errors import ClusterError
-from actors.cluster.ray_client import answer_of
+from actors.cluster.ray_client import ActorMethod, P, T, answer_of, start_call
+from actors.cluster.run_actors import RunActor
 from actors.protocols.types import NodeId, Role, format_error
 from actors.transport.transport import TransportAddress
 
@@ -82,13 +83,13 @@ class ActorGroup:
                 raise failures.exceptions[0] from None
 
     def spawn(
-        self, work: Callable[..., Coroutine[Any, Any, None]], *arguments: object
+        self, work: Callable[P, Coroutine[Any, Any, None]], *args: P.args, **kwargs: P.kwargs
     ) -> asyncio.Task[None]:
         """Run a coroutine function in the background, until `run_supervised` ends at the latest."""
 
         async def work_unless_removed() -> None:
             with suppress(ActorRemoved):
-                await work(*arguments)
+                await work(*args, **kwargs)
 
         return self._tasks.create_task(work_unless_removed())
 
@@ -110,7 +111,7 @@ class ActorGroup:
     async def _watch_for_exit(self, address: NodeId, member: Member) -> None:
         while self.members.get(address) is member:
             try:
-                reason = await self._call(address, "wait_for_failure")
+                reason = await self._call(address, RunActor.wait_for_failure)
             except ActorUnavailableError:  # The network may recover soon.
                 await asyncio.sleep(WATCH_AGAIN_S)
             else:
@@ -119,32 +120,46 @@ class ActorGroup:
     # --- Calls ---
 
     async def call_all(
-        self, addresses: Iterable[NodeId], method: str, *arguments: object, work_s: float = 0.0
-    ) -> dict[NodeId, Any]:
+        self,
+        addresses: Iterable[NodeId],
+        method: ActorMethod[P, T],
+        *args: P.args,
+        **kwargs: P.kwargs,
+    ) -> dict[NodeId, T]:
         """Call a method of several actors, and return their answers by address.
 
-        `work_s` is how long the method is expected to take, and extends the timeout. Answers of
-        actors that are paused, or removed meanwhile, are not awaited. Raise ClusterError if another
-        one fails, or does not answer in time.
+        Answers of actors that are paused, or removed meanwhile, are not awaited. Raise ClusterError
+        if another one fails, or does not answer in time.
         """
+        return await self.call_all_within(0.0, addresses, method, *args, **kwargs)
+
+    async def call_all_within(
+        self,
+        work_s: float,
+        addresses: Iterable[NodeId],
+        method: ActorMethod[P, T],
+        *args: P.args,
+        **kwargs: P.kwargs,
+    ) -> dict[NodeId, T]:
+        """Like `call_all`, for a method that may take `work_s`, which extends the timeout."""
         addresses = list(addresses)
         timeout_s = CALL_TIMEOUT_S + work_s
-        answers: dict[NodeId, Any] = {}
+        answers: dict[NodeId, T] = {}
 
         async def collect_answer(address: NodeId) -> None:
             member = self.members.get(address)
             if member is not None and member.is_paused:
-                getattr(member.handle, method).remote(*arguments)
+                start_call(member.handle, method, *args, **kwargs)
                 return
             with suppress(ActorRemoved):
-                answers[address] = await self.call(address, method, *arguments)
+                answers[address] = await self.call(address, method, *args, **kwargs)
 
         try:
             async with asyncio.timeout(timeout_s):
                 await asyncio.gather(*map(collect_answer, addresses))
         except TimeoutError:
             unanswered = [address for address in addresses if address not in answers]
-            reason = f"{method} timed out after {timeout_s:g} s"
+            reason = f"{method.__name__} timed out after {timeout_s:g} s"
             raise ClusterError(await self._explain_silence(unanswered, reason)) from None
         return {address: answers[address] for address in addresses if address in answers}
 
@@ -160,21 +175,25 @@ class ActorGroup:
         reasons = [reason, *filter(None, problems)]
         return f"{', '.join(map(str, silent))}: {'; '.join(reasons)}"
 
-    async def call(self, address: NodeId, method: str, *arguments: object) -> Any:
+    async def call(
+        self, address: NodeId, method: ActorMethod[P, T], *args: P.args, **kwargs: P.kwargs
+    ) -> T:
         """Call one actor and return its answer. Raise ClusterError if it fails, or ActorRemoved."""
         try:
-            return await self._call(address, method, *arguments)
+            return await self._call(address, method, *args, **kwargs)
         except ActorUnavailableError as error:
             await asyncio.sleep(NODE_LOSS_S)  # If its node is lost, `watch` raises the reason.
             raise ClusterError(f"{address} cannot be reached") from error
 
-    async def _call(self, address: NodeId, method: str, *arguments: object) -> Any:
+    async def _call(
+        self, address: NodeId, method: ActorMethod[P, T], *args: P.args, **kwargs: P.kwargs
+    ) -> T:
         """Call one actor as `call` does, but leave ActorUnavailableError to the caller."""
         member = self.members.get(address)
         if member is None:
             raise ActorRemoved
         try:
-            return await answer_of(getattr(member.handle, method).remote(*arguments))
+            return await answer_of(start_call(member.handle, method, *args, **kwargs))
         except RayTaskError as error:
             raise ClusterError(f"{address} failed: {format_error(error.cause)}") from error
         except RayError as error:
@@ -195,7 +214,7 @@ def kill_actors(actors: Collection[Any]) -> None:
     for actor in actors:
         ray.kill(actor)
     # A call fails as soon as Ray knows that the actor is gone.
-    wait_for_exit([actor.wait_for_failure.remote() for actor in actors])
+    wait_for_exit([start_call(actor, RunActor.wait_for_failure) for actor in actors])
 
 
 def wait_for_exit(calls: list[Any]) -> None:

@@ -13,7 +13,6 @@ import signal
 import time
 from collections.abc import Collection, Iterable, Mapping
 from contextlib import ExitStack
-from functools import partial
 from typing import Any
 
 import ray
@@ -23,13 +22,16 @@ from actors.cluster.actor_group import ActorGroup, Member
 from actors.cluster.actor_pool import ActorKind, ActorPool
 from actors.cluster.code_version import code_digest
 from actors.cluster.demand import Place
-from actors.cluster.node_actors import ClientActor, CoordinatorActor, ReplicaActor
-from actors.cluster.node_agent import NodeAgents
+from actors.cluster.node_actors import ClientActor, CoordinatorActor, NodeActor, ReplicaActor
+from actors.cluster.node_agent import NodeAgent, NodeAgents
 from actors.cluster.pinning import CorePool
 from actors.cluster.placement import PlacementConfig, PlacementGroups
+from actors.cluster.ray_client import start_call
+from actors.cluster.run_actors import RunActor
 from actors.cluster.topology import addresses, peers_of
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.types import NodeId, ReplicaId, Role, View
+from actors.transport.transport import TransportAddress
 
 START_TIMEOUT_S = 60.0
 START_S_PER_ACTOR = 3.0
@@ -91,9 +93,11 @@ class ActorLifecycle:
         await self.create(everyone)
         timeout_s = _start_timeout_s(everyone)
         endpoints = self._endpoints(everyone)
-        await self.group.call_all(everyone, "connect", endpoints, timeout_s, work_s=timeout_s)
+        await self.group.call_all_within(
+            timeout_s, everyone, NodeActor.connect, endpoints, timeout_s
+        )
         hosts = self.group.with_role("replica", "coordinator")
-        await self.group.call_all(hosts, "start")
+        await self.group.call_all(hosts, RunActor.start)
 
     async def _place(self, everyone: Iterable[NodeId]) -> None:
         await self.placement.reserve_bundles()
@@ -110,7 +114,7 @@ class ActorLifecycle:
 
     async def _launch(self, addresses: Collection[NodeId]) -> set[NodeId]:
         """Create actors, or reuse idle ones; return those that have not been killed meanwhile."""
-        call_all = partial(self.group.call_all, work_s=_start_timeout_s(addresses))
+        timeout_s = _start_timeout_s(addresses)
         # A restart always gets a new process, so that it takes equally long in every run.
         is_restart = bool(self._kinds)
         pool = None if is_restart else self._pool
@@ -130,10 +134,16 @@ class ActorLifecycle:
             self.group.members[address] = Member(handle, ray_node)
         if pool is not None:
             pool.trim()
-        await asyncio.gather(*(call_all([actor], "reuse", *reused[actor]) for actor in reused))
+        reuses = [
+            self.group.call_all_within(timeout_s, [actor], RunActor.reuse, *arguments)
+            for actor, arguments in reused.items()
+        ]
+        await asyncio.gather(*reuses)
         if self._config.cores_per_host:
             await self._pin(addresses)
-        launched = await call_all(addresses, "launch", code_digest())
+        launched = await self.group.call_all_within(
+            timeout_s, addresses, RunActor.launch, code_digest()
+        )
         alive = launched.keys() & self.group.members.keys()
         for address in alive:
             member = self.group.members[address]
@@ -143,19 +153,19 @@ class ActorLifecycle:
     async def _pin(self, addresses: Collection[NodeId]) -> None:
         """Pin actors to cores, which depend on the hosts that share their pool of cores."""
         timeout_s = _start_timeout_s(addresses)
-        pools = await self.group.call_all(addresses, "core_pool", work_s=timeout_s)
+        pools = await self.group.call_all_within(timeout_s, addresses, RunActor.core_pool)
         self._core_pools |= pools
         for pool in set(pools.values()):
             in_it = [actor for actor in self._core_pools if self._core_pools[actor] == pool]
             hosts = sorted(actor.number for actor in in_it if actor.role == "replica")
-            await self.group.call_all(pools.keys() & in_it, "pin", hosts)
+            await self.group.call_all(pools.keys() & in_it, RunActor.pin, hosts)
 
     async def _constructor_arguments(self, address: NodeId, ray_node: str) -> tuple[object, ...]:
         """Return an actor's constructor arguments."""
         directory = None
         needs_directory = self._config.is_modelled or self._config.crash_model != "crash_stop"
         if needs_directory and address.role != "client_actor":
-            directory = await self._agents.call(ray_node, "run_directory", self._run_id)
+            directory = await self._agents.call(ray_node, NodeAgent.run_directory, self._run_id)
         return address.number, self._config, self._secret, directory, self._run_id
 
     async def join_run(self, addresses: Collection[NodeId], ago_s: float) -> None:
@@ -165,15 +175,16 @@ class ActorLifecycle:
         restarted = self._endpoints(addresses)
         endpoints = self._endpoints(self.group.members)
         for peer in endpoints.keys() - restarted.keys():
-            self.group.members[peer].handle.reconnect.remote(restarted, RECONNECT_TIMEOUT_S)
-        await self.group.call_all(restarted, "reconnect", endpoints, RECONNECT_TIMEOUT_S)
+            handle = self.group.members[peer].handle
+            start_call(handle, NodeActor.reconnect, restarted, RECONNECT_TIMEOUT_S)
+        await self.group.call_all(restarted, NodeActor.reconnect, endpoints, RECONNECT_TIMEOUT_S)
         ago_s = (time.monotonic() - began_at) / dilation  # Reconnecting has taken time, too.
-        await self.group.call_all(addresses, "start_measuring", ago_s)
-        await self.group.call_all(addresses, "start")
+        await self.group.call_all(addresses, RunActor.start_measuring, ago_s)
+        await self.group.call_all(addresses, RunActor.start)
 
-    def _endpoints(self, addresses: Iterable[NodeId]) -> dict[NodeId, object]:
-        running = self.group.running(addresses)
-        return {address: self.group.members[address].endpoint for address in running}
+    def _endpoints(self, addresses: Iterable[NodeId]) -> dict[NodeId, TransportAddress]:
+        members = {actor: self.group.members[actor] for actor in self.group.running(addresses)}
+        return {actor: member.endpoint for actor, member in members.items() if member.endpoint}
 
     # --- Faults ---
 
@@ -181,7 +192,7 @@ class ActorLifecycle:
         """Start the agent of each node in advance, so that its start does not delay a fault."""
         nodes = {member.ray_node for member in self.group.members.values()}
         # Any call starts an agent, and this one changes nothing.
-        await asyncio.gather(*(self._agents.call(node, "run_directory") for node in nodes))
+        await asyncio.gather(*(self._agents.call(node, NodeAgent.run_directory) for node in nodes))
 
     async def kill(self, addresses: Iterable[NodeId]) -> bool:
         """Kill the processes of actors; return whether any was up."""
@@ -204,7 +215,7 @@ class ActorLifecycle:
         self._lost_nodes.add(node)
         for address in self.actors_on_node_of(host):
             del self.group.members[address]
-        await self._agents.call(node, "kill_node")
+        await self._agents.call(node, NodeAgent.kill_node)
         self._agents.forget(node)
         return True
 
@@ -232,7 +243,7 @@ class ActorLifecycle:
 
     async def _signal(self, members: Iterable[Member], signal_number: signal.Signals) -> None:
         calls = [
-            self._agents.call(member.ray_node, "signal", member.process, signal_number)
+            self._agents.call(member.ray_node, NodeAgent.signal, member.process, signal_number)
             for member in members
             if member.process
         ]
@@ -256,7 +267,9 @@ class ActorLifecycle:
             return  # The actors have ended with Ray, and a call to Ray would end this process.
         for member in self.group.members.values():
             if member.is_paused:  # Ray asks a process to end, which a paused one ignores.
-                self._agents.call_nowait(member.ray_node, "signal", member.process, signal.SIGKILL)
+                self._agents.call_nowait(
+                    member.ray_node, NodeAgent.signal, member.process, signal.SIGKILL
+                )
         with ExitStack() as clean_up:  # Ctrl-C may interrupt each step.
             clean_up.callback(self.placement.release)
             clean_up.callback(self._agents.clean_up_run)

@@ -22,8 +22,9 @@ from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
 from actors.cluster import ray_nodes
 from actors.cluster.actor_group import STOP_TIMEOUT_S, kill_actors
-from actors.cluster.ray_client import answer_of
+from actors.cluster.ray_client import answer_of, start_call
 from actors.cluster.ray_names import ray_name
+from actors.cluster.run_actors import RunActor
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.types import NodeId
 from actors.transport.ray_calls import CALLS_PER_PEER
@@ -123,7 +124,7 @@ async def _has_closed(handle: Any) -> bool:
     """Have an actor end its run, if it has one; kill it and return false if it does not answer."""
     with suppress(RayError, TimeoutError):
         async with asyncio.timeout(STOP_TIMEOUT_S):
-            await answer_of(handle.close.remote())
+            await answer_of(start_call(handle, RunActor.close))
         return True
     if not ray_nodes.is_ray_gone():
         ray.kill(handle)

@@ -12,6 +12,7 @@ from typing import NamedTuple
 import numpy as np
 
 from actors.cluster.actor_group import ActorGroup
+from actors.cluster.run_actors import RunActor
 from actors.protocols.types import NodeId
 from actors.runtime.tracing.trace import Trace
 
@@ -40,7 +41,8 @@ class ClockOffsets:
     async def probe(self) -> None:
         """Measure the offset of each clock that is still up. Call it while there is no load."""
         actors = self._group.running(self._group.members)
-        self._clock_ids |= await self._group.call_all({*actors} - {*self._clock_ids}, "clock_id")
+        unknown = {*actors} - {*self._clock_ids}
+        self._clock_ids |= await self._group.call_all(unknown, RunActor.clock_id)
         if len(set(self._clock_ids.values())) > 1:
             readers = {clock: actor for actor, clock in self._clock_ids.items() if actor in actors}
             for clock, actor in readers.items():
@@ -64,7 +66,7 @@ class ClockOffsets:
         probes = []
         for _ in range(CALLS_PER_PROBE):
             called_at = time.monotonic() / self._dilation
-            answers = await self._group.call_all([actor], "read_clock")
+            answers = await self._group.call_all([actor], RunActor.read_clock)
             error_s = (time.monotonic() / self._dilation - called_at) / 2
             probes += [ClockProbe(error_s, at, at - called_at - error_s) for at in answers.values()]
         return sorted(probes)[:1]

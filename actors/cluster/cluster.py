@@ -14,9 +14,9 @@ import asyncio
 import math
 import time
 from collections import defaultdict
-from collections.abc import Coroutine, Iterable
+from collections.abc import Awaitable, Iterable
 from contextlib import AsyncExitStack, suppress
-from typing import Any, Self
+from typing import Self
 
 import numpy as np
 from numpy.typing import NDArray
@@ -27,9 +27,10 @@ from actors.cluster.actor_pool import ActorPool
 from actors.cluster.clock_offsets import ClockOffsets
 from actors.cluster.errors import ClusterError
 from actors.cluster.fault_injector import FaultInjector
-from actors.cluster.node_actors import ClientResults
+from actors.cluster.node_actors import ClientActor, ClientResults, ReplicaActor
 from actors.cluster.node_agent import NodeAgents
 from actors.cluster.placement import DEFAULT_PLACEMENT, PlacementConfig
+from actors.cluster.run_actors import LoadActor, RunActor
 from actors.cluster.slow_hosts import SetNodeSpeeds, SlowHosts, refuse_real_speeds
 from actors.cluster.telemetry import POLL_INTERVAL_S, LiveMetrics
 from actors.faults.schedule import LOAD_HAS_ENDED, FaultSchedule
@@ -90,7 +91,6 @@ class Cluster:
         self.places = self._lifecycle.places
         """The Ray node of each actor. Entering fills it, before the actors start."""
         self._group = self._lifecycle.group
-        """The actors of the run, through which this class calls their methods by name."""
         self._measured: dict[tuple[NodeId, int], tuple[MetricsTable, CpuInterval]] = {}
         """The latest measurements, by actor and process. A restarted actor has a new process."""
         self._raw_traces: dict[tuple[NodeId, int], RawTrace] = {}
@@ -157,7 +157,7 @@ class Cluster:
         self._cpu_used_before = cpu_used()
         # The hosts start to measure together with the clients, so that their times are comparable.
         hosts = self._group.with_role("replica", "coordinator")
-        work: list[Coroutine[Any, Any, object]] = [self._group.call_all(hosts, "start_measuring")]
+        work: list[Awaitable[object]] = [self._group.call_all(hosts, RunActor.start_measuring)]
         loaded_s = 0.0
         if load_store_first and loading_requests(self._workload()):
             hosts_start_measuring = work.pop()  # The clients start in `_load_store` already.
@@ -237,13 +237,14 @@ class Cluster:
         if len(keys):
             for summary in most_advanced(summaries).values():
                 replica = NodeId("replica", summary.host)
-                final_values.append(await self._group.call(replica, "read_back", summary, keys))
+                values = await self._group.call(replica, ReplicaActor.read_back, summary, keys)
+                final_values.append(values)
         verdict = histories.judge(np.concatenate(final_values))
         return check_safety(summaries, acknowledged, reads), verdict
 
     async def _execution_summaries(self) -> list[ExecutionSummary]:
         replicas = self._group.with_role("replica")
-        answers = await self._group.call_all(replicas, "execution_summaries")
+        answers = await self._group.call_all(replicas, ReplicaActor.execution_summaries)
         return [summary for host_summaries in answers.values() for summary in host_summaries]
 
     def _workload(self) -> Workload:
@@ -255,8 +256,8 @@ class Cluster:
         """Start the clients; return after how many seconds the last one has loaded the store."""
         clients = self._group.with_role("client_actor")
         work_s = LOADING_S_MAX * self._config.dilation
-        loaded_s = await self._group.call_all(clients, "load_store", work_s=work_s)
-        return float(max(loaded_s.values()))
+        loaded_s = await self._group.call_all_within(work_s, clients, LoadActor.load_store)
+        return max(loaded_s.values())
 
     async def _run_clients(
         self, load_s: float, is_enough: EnoughRule | None, loaded_s: float
@@ -268,7 +269,7 @@ class Cluster:
         if is_enough is not None:
             early_end = asyncio.ensure_future(self._end_load_when(is_enough, loaded_s))
         try:
-            answered = await self._group.call_all(clients, "run", load_s, work_s=run_s)
+            answered = await self._group.call_all_within(run_s, clients, LoadActor.run, load_s)
         finally:
             if early_end:
                 early_end.cancel()
@@ -294,8 +295,8 @@ class Cluster:
         """
         timeout_s = drain_timeout_s(self._config) * self._config.dilation
         left_s = max(0.0, self._faults_ended_at + timeout_s - time.monotonic())
-        answered = await self._group.call_all(
-            self._unanswered, "wait_answered", left_s, work_s=left_s
+        answered = await self._group.call_all_within(
+            left_s, self._unanswered, LoadActor.wait_answered, left_s
         )
         for client, is_answered in answered.items():
             if not is_answered:
@@ -307,7 +308,7 @@ class Cluster:
     async def _excess(self) -> str:
         """Return the `excess_of_crashes` among the hosts as they are now."""
         replicas = self._group.with_role("replica")
-        recovered = await self._group.call_all(replicas, "wait_recovered", 0.0)
+        recovered = await self._group.call_all(replicas, ReplicaActor.wait_recovered, 0.0)
         recovering = sum(not has_recovered for has_recovered in recovered.values())
         return excess_of_crashes(self._config, up=len(recovered), recovering=recovering)
 
@@ -318,8 +319,8 @@ class Cluster:
         with suppress(ClusterError):  # Then the load fails, too.
             while not tables or not is_enough(list(tables.values()), loaded_s):
                 await asyncio.sleep(POLL_INTERVAL_S)
-                tables = await self._group.call_all(clients, "latency_table")
-            await self._group.call_all(clients, "end_load")
+                tables = await self._group.call_all(clients, LoadActor.latency_table)
+            await self._group.call_all(clients, LoadActor.end_load)
 
     async def _settle(self) -> None:
         """Wait until all replicas have executed the same batches, so that they can be compared.
@@ -331,8 +332,8 @@ class Cluster:
         goal = {group: summary.batches for group, summary in most_advanced(summaries).items()}
         settle_s = SETTLE_TIMEOUT_S * self._config.dilation
         while True:
-            settled = await self._group.call_all(
-                behind, "wait_executed", goal, settle_s, work_s=settle_s
+            settled = await self._group.call_all_within(
+                settle_s, behind, ReplicaActor.wait_executed, goal, settle_s
             )
             behind = [replica for replica, in_time in settled.items() if not in_time]
             if not behind:
@@ -351,7 +352,7 @@ class Cluster:
     async def _poll_metrics(self, actor: NodeId, live: LiveMetrics) -> None:
         while True:
             with suppress(Exception):  # Only a display needs this, so no error may fail the run.
-                live.record(actor, *await self._group.call(actor, "latest_metrics"))
+                live.record(actor, *await self._group.call(actor, RunActor.latest_metrics))
             await asyncio.sleep(live.interval_s(actor, is_modelled=self._config.is_modelled))
 
     async def _collect(self, addresses: Iterable[NodeId]) -> None:
@@ -359,15 +360,15 @@ class Cluster:
         running = self._group.running(addresses)
         processes = {address: self._group.members[address].process for address in running}
         answers, raw_traces = await asyncio.gather(
-            self._group.call_all(running, "measurements"),
-            self._group.call_all(running, "raw_trace"),
+            self._group.call_all(running, RunActor.measurements),
+            self._group.call_all(running, RunActor.raw_trace),
         )
         for raw_trace in filter(None, raw_traces.values()):
             self._raw_traces[raw_trace.node, processes[raw_trace.node]] = raw_trace
         for address, measured in answers.items():
             self._measured[address, processes[address]] = measured
         clients = [address for address in running if address.role == "client_actor"]
-        self._results |= await self._group.call_all(clients, "results")
+        self._results |= await self._group.call_all(clients, ClientActor.results)
 
     def _answered_per_client(
         self, summaries: Iterable[ExecutionSummary]

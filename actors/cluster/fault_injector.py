@@ -17,7 +17,8 @@ from dataclasses import dataclass
 from itertools import groupby
 
 from actors.cluster.actor_lifecycle import ActorLifecycle
-from actors.cluster.node_actors import Link
+from actors.cluster.node_actors import Link, NodeActor, ReplicaActor
+from actors.cluster.ray_client import ActorMethod, P, T
 from actors.cluster.slow_hosts import SlowHosts
 from actors.faults.injector import Injector
 from actors.faults.schedule import LOAD_HAS_ENDED, Action, FaultSchedule, ScheduledFault, Target
@@ -123,19 +124,21 @@ class FaultInjector(Injector[Awaitable[bool]]):
         """Record the views that a replica leads, and keep track of the leader."""
         while self._real_time_left_s > 0:
             view = await self._actors.call(
-                replica, "wait_for_leadership", self._view, self._real_time_left_s
+                replica, ReplicaActor.wait_for_leadership, self._view, self._real_time_left_s
             )
             if view is not None:
                 has_groups = self.config.group_count > 1
                 # Leaders hand over their leadership only if the hosts run several logs (groups).
-                is_successor = has_groups and await self._actors.call(replica, "is_successor")
+                is_successor = has_groups and await self._actors.call(
+                    replica, ReplicaActor.is_successor
+                )
                 self._on_leads(replica.number, view, is_successor=is_successor)
 
     async def _leader_still_leads(self) -> bool:
         """Return whether the latest leader still leads. A paused one is assumed to."""
         leader = NodeId("replica", self._leader)
-        answers = await self._actors.call_all([leader], "is_leader")
-        return bool(answers.get(leader, leader in self._actors.members))
+        answers = await self._actors.call_all([leader], ReplicaActor.is_leader)
+        return answers.get(leader, leader in self._actors.members)
 
     # --- Actions ---
 
@@ -153,7 +156,7 @@ class FaultInjector(Injector[Awaitable[bool]]):
         return True
 
     async def _suspect(self, target: Target) -> bool:
-        return await self._call_running(self._nodes(target), "suspect_leader")
+        return await self._call_running(self._nodes(target), ReplicaActor.suspect_leader)
 
     async def _kill(self, target: Target) -> bool:
         if target.part == "node":
@@ -179,7 +182,7 @@ class FaultInjector(Injector[Awaitable[bool]]):
             self._announced_as_paused = paused
             # Not the paused ones, which might handle queued calls in any order later.
             awake = [actor for actor in hosts if actor not in paused]
-            await self._call_running(awake, "set_paused_peers", paused)
+            await self._call_running(awake, NodeActor.set_paused_peers, paused)
 
     async def _restart(self, fault: ScheduledFault) -> None:
         """Restart the actors of a target that are down. The next event waits until they rejoin."""
@@ -191,10 +194,10 @@ class FaultInjector(Injector[Awaitable[bool]]):
     async def _restart_nodes(self, killed: Collection[NodeId], target: str) -> bool:
         """Restart actors; return whether they have rejoined before the load ends."""
         await self.lifecycle.create(killed)
-        await self._call_running(killed, "set_link_delays", self._delays_ms)
+        await self._call_running(killed, NodeActor.set_link_delays, self._delays_ms)
         await self.slow_hosts.announce(killed)
         if self._announced_as_paused:
-            await self._call_running(killed, "set_paused_peers", self._announced_as_paused)
+            await self._call_running(killed, NodeActor.set_paused_peers, self._announced_as_paused)
         await self.lifecycle.join_run(killed, self._now_s())
         restarted = self._actors.running(killed)
         if not restarted:
@@ -202,7 +205,8 @@ class FaultInjector(Injector[Awaitable[bool]]):
         self._record_event("restart", target)
         for replica in [actor for actor in restarted if actor.role == "replica"]:
             self._actors.spawn(self._track_leader, replica)
-            if not await self._actors.call(replica, "wait_recovered", self._real_time_left_s):
+            left_s = self._real_time_left_s
+            if not await self._actors.call(replica, ReplicaActor.wait_recovered, left_s):
                 return False
         self._record_event("recovered", target)
         return True
@@ -231,14 +235,18 @@ class FaultInjector(Injector[Awaitable[bool]]):
         """Give all hosts the delays of the faulty links; return whether any host is running."""
         self._delays_ms = delays_ms
         hosts = self._actors.with_role("replica", "coordinator")
-        is_running = await self._call_running(hosts, "set_link_delays", delays_ms)
+        is_running = await self._call_running(hosts, NodeActor.set_link_delays, delays_ms)
         await self.slow_hosts.announce(hosts)  # So that none waits for frames lost in a cut.
         return is_running
 
     async def _call_running(
-        self, addresses: Iterable[NodeId], method: str, *arguments: object
+        self,
+        addresses: Iterable[NodeId],
+        method: ActorMethod[P, T],
+        *args: P.args,
+        **kwargs: P.kwargs,
     ) -> bool:
         """Call the actors that are running; return whether there are any."""
         running = self._actors.running(addresses)
-        await self._actors.call_all(running, method, *arguments)
+        await self._actors.call_all(running, method, *args, **kwargs)
         return bool(running)

@@ -1,6 +1,16 @@
 """The Ray actors of a run: replicas, coordinators and client actors.
 
 The actor of a node gives it a *runner*, which connects it to an event loop, sockets and a journal.
+
+The classes here are plain Python. Three other modules make them Ray actors, on the Ray nodes that
+`placement.py` has reserved with placement groups:
+
+    actor_class = ray.remote(ReplicaActor)                             # actor_lifecycle.py
+    on_node = NodeAffinitySchedulingStrategy(ray_node, soft=False)     # actor_pool.py
+    handle = actor_class.options(scheduling_strategy=on_node).remote(number, config, secret)
+    await group.call(address, ReplicaActor.read_back, summary, keys)   # actor_group.py
+
+The last line is `await handle.read_back.remote(summary, keys)`, with types that mypy checks.
 """
 
 import logging

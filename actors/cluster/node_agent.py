@@ -24,7 +24,7 @@ from actors.cluster import ray_nodes
 from actors.cluster.actor_group import failure_reason, kill_actors, wait_for_exit
 from actors.cluster.actor_pool import ActorKind
 from actors.cluster.errors import ClusterError
-from actors.cluster.ray_client import answer_of
+from actors.cluster.ray_client import ActorMethod, P, T, answer_of, start_call
 from actors.host_limits.resource_budget import BUDGET_SUFFIX
 
 PREFIX = "paxoscope-node-agent-"
@@ -112,21 +112,25 @@ class NodeAgents:
         self._sweep = sweep
         self._actors: dict[str, Any] = {}  # Ray types its handles as Any.
 
-    async def call(self, node: str, method: str, *arguments: object) -> Any:
+    async def call(
+        self, node: str, method: ActorMethod[P, T], *args: P.args, **kwargs: P.kwargs
+    ) -> T:
         """Call the agent of a node and return its answer; raise ClusterError if it has died."""
         if node not in self._actors:
             kind = ActorKind.of(ray.remote(NodeAgent), node, self._sweep, "node_agent", peers=0)
             self._actors[node] = kind.create()
         try:
-            return await answer_of(getattr(self._actors[node], method).remote(*arguments))
+            return await answer_of(start_call(self._actors[node], method, *args, **kwargs))
         except RayError as error:
             self.forget(node)  # The next run gets another one.
             raise ClusterError(f"node {node} has no node agent: {failure_reason(error)}") from error
 
-    def call_nowait(self, node: str, method: str, *arguments: object) -> None:
+    def call_nowait(
+        self, node: str, method: ActorMethod[P, T], *args: P.args, **kwargs: P.kwargs
+    ) -> None:
         """Call an agent, if it is running, without waiting for it."""
         if node in self._actors:
-            getattr(self._actors[node], method).remote(*arguments)
+            start_call(self._actors[node], method, *args, **kwargs)
 
     def forget(self, node: str) -> None:
         """Forget the agent of a node that is lost."""
@@ -134,7 +138,8 @@ class NodeAgents:
 
     def clean_up_run(self) -> None:
         """Have all agents remove the files of the run that is over."""
-        wait_for_exit([actor.clean_up_run.remote() for actor in self._actors.values()])
+        actors = self._actors.values()
+        wait_for_exit([start_call(actor, NodeAgent.clean_up_run) for actor in actors])
 
     def shut_down(self) -> None:
         """Stop all agents, which remove their directories."""
@@ -143,7 +148,7 @@ class NodeAgents:
         if actors and ray_nodes.is_ray_gone():
             return  # They are gone, too, and calls to Ray would end this process.
         try:
-            wait_for_exit([actor.shut_down.remote() for actor in actors])
+            wait_for_exit([start_call(actor, NodeAgent.shut_down) for actor in actors])
         finally:
             kill_actors(actors)
 

@@ -1,20 +1,24 @@
-"""Hides whether the driver runs on a node of the Ray cluster, or is a remote *Ray client*.
+"""Makes Ray calls, whether the driver runs on a node of the cluster or is a remote *Ray client*.
 
 A Ray client connects to an address ray://. It differs in how it waits for a call (`answer_of`), and
 it cannot reach Ray's control plane itself (`call_on_cluster`).
 """
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from concurrent.futures import Future
 from contextlib import suppress
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any, Concatenate, ParamSpec, TypeVar
 
 import ray
 from ray.util.client import ray as client
 
+P = ParamSpec("P")
 T = TypeVar("T")
+
+ActorMethod = Callable[Concatenate[Any, P], Awaitable[T]]
+"""An async method of an actor's plain class, such as `ReplicaActor.read_back`."""
 
 
 def is_connected() -> bool:
@@ -29,13 +33,24 @@ def stays_connected() -> bool:
     return is_connected()
 
 
-async def answer_of(call: Any) -> Any:
+def start_call(
+    handle: Any, method: ActorMethod[P, T], *args: P.args, **kwargs: P.kwargs
+) -> "ray.ObjectRef[T]":
+    """Do `handle.method.remote(...)`, so that mypy checks the arguments and the result.
+
+    The actor runs its own method of that name, which may be an override.
+    """
+    call: ray.ObjectRef[T] = getattr(handle, method.__name__).remote(*args, **kwargs)
+    return call
+
+
+async def answer_of(call: "ray.ObjectRef[T]") -> T:
     """Wait for a call to an actor, and return its answer. The waiting may be cancelled."""
     if not is_connected():
         return await call
     # If the future of a Ray client is cancelled, it logs a traceback when the answer arrives. So
     # only a copy of that future is awaited.
-    copy: Future[Any] = Future()
+    copy: Future[T] = Future()
     call.future().add_done_callback(partial(_copy_answer, copy))
     return await asyncio.wrap_future(copy)
 

@@ -6,6 +6,7 @@ from threading import Lock
 
 from actors.cluster.actor_lifecycle import ActorLifecycle
 from actors.cluster.errors import ClusterError
+from actors.cluster.run_actors import RunActor
 from actors.protocols.config import Config
 from actors.protocols.speeds import FULL_SPEEDS, HostSpeeds, Speeds
 from actors.protocols.types import NodeId
@@ -54,7 +55,8 @@ class SlowHosts:
     async def announce(self, actors: Iterable[NodeId]) -> None:
         """Send the speeds to the running `actors`, unless no host has ever been slow."""
         if self._has_changed:
-            await self._group.call_all(self._group.running(actors), "set_speeds", self.speeds)
+            running = self._group.running(actors)
+            await self._group.call_all(running, RunActor.set_speeds, self.speeds)
 
     def restore_nodes(self) -> None:
         """Undo all changes of real limits, which would outlast the run, and allow no more."""

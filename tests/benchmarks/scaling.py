@@ -23,6 +23,7 @@ import pytest
 from ray._private import state
 
 from actors.cluster.cluster import Cluster
+from actors.cluster.run_actors import RunActor
 from actors.cluster.telemetry import COUNTERS, GAUGES, POLL_INTERVAL_S
 from actors.protocols.clients.client_pool import ClientPool
 from actors.protocols.clients.latency_histogram import BUCKETS
@@ -105,7 +106,7 @@ async def _actors() -> None:
             with print_duration(f"a call of each of {count} actors, at once", 20):
                 for _ in range(20):
                     both = group.with_role("replica", "client_actor")
-                    await group.call_all(both, "latest_metrics")
+                    await group.call_all(both, RunActor.latest_metrics)
             table = state.actors()
             mine = [
                 psutil.Process(table[each.handle._actor_id.hex()]["Pid"])

@@ -9,9 +9,8 @@ from collections import Counter, defaultdict
 
 from actors.cluster.cluster import Cluster
 from actors.cluster.errors import ClusterError
-from actors.cluster.external_systems.system_actors import ClientHistory
+from actors.cluster.external_systems.system_actors import HostActor, SystemClientActor
 from actors.cluster.external_systems.system_lifecycle import SystemLifecycle
-from actors.protocols.types import NodeId
 from actors.protocols.verdict.history_verdict import Histories, History, HistoryVerdict
 from actors.protocols.verdict.safety_check import OK
 from actors.runtime.metrics import RunMetrics
@@ -37,7 +36,7 @@ class SystemCluster(Cluster):
         """Return what was measured, with the most frequent error, and the logs if it is unsafe."""
         measured = await super().measurements()
         hosts = self._group.with_role("replica") if measured.safety_violation != OK else []
-        logs = await self._group.call_all(hosts, "logs")
+        logs = await self._group.call_all(hosts, HostActor.logs)
         return measured._replace(
             frequent_error=self._frequent_error,
             logs={address.number: log for address, log in logs.items()},
@@ -46,7 +45,7 @@ class SystemCluster(Cluster):
     async def _verdicts(self) -> tuple[str, HistoryVerdict]:
         """Return "ok" for the replicas, which are not checked, and the verdict on the histories."""
         clients = self._group.with_role("client_actor")
-        reports: dict[NodeId, ClientHistory] = await self._group.call_all(clients, "history")
+        reports = await self._group.call_all(clients, SystemClientActor.history)
         errors: Counter[str] = Counter()
         by_clock: defaultdict[str, list[History]] = defaultdict(list)
         for report in reports.values():
@@ -59,5 +58,7 @@ class SystemCluster(Cluster):
         is_complete = len(reports) == self._config.client_actors  # A fault may have killed one.
         histories = Histories(self._workload(), list(by_clock.values()), is_complete=is_complete)
         keys = histories.to_read_back()  # The final values of these keys reveal lost writes.
-        answered = await self._group.call(clients[0], "read_back", keys) if len(keys) else keys
+        answered = keys
+        if len(keys):
+            answered = await self._group.call(clients[0], SystemClientActor.read_back, keys)
         return OK, histories.judge(answered, unanswered=len(keys) - len(answered))

@@ -15,6 +15,8 @@ from actors.cluster.actor_group import wait_for_exit
 from actors.cluster.actor_lifecycle import START_TIMEOUT_S, ActorClasses, ActorLifecycle
 from actors.cluster.errors import ClusterError
 from actors.cluster.external_systems.system_actors import HostActor, SystemClientActor
+from actors.cluster.ray_client import start_call
+from actors.cluster.run_actors import RunActor
 from actors.cluster.topology import addresses
 from actors.protocols.types import NodeId, View
 from actors.systems.registry import SYSTEMS, NotInstalledError, installed_version
@@ -49,16 +51,18 @@ class SystemLifecycle(ActorLifecycle):
         replicas = group.with_role("replica")
         clients = group.with_role("client_actor")
         is_local = len({member.ray_node for member in group.members.values()}) == 1
-        hosts = await group.call_all(replicas, "reserve", version, is_local)
-        client_ips = await group.call_all(clients, "node_ip")
-        await group.call_all(everyone, "deploy", list(hosts.values()), client_ips)
-        await group.call_all(replicas, "start")
+        hosts = await group.call_all(replicas, HostActor.reserve, version, is_local)
+        client_ips = await group.call_all(clients, SystemClientActor.node_ip)
+        await group.call_all(everyone, HostActor.deploy, list(hosts.values()), client_ips)
+        await group.call_all(replicas, RunActor.start)
         for address in everyone:
             group.watch(address)
         try:
             await self._wait_until_ready(replicas)
-            await group.call_all(clients, "follow", self.leader)
-            await group.call_all(clients, "connect", START_TIMEOUT_S, work_s=START_TIMEOUT_S)
+            await group.call_all(clients, SystemClientActor.follow, self.leader)
+            await group.call_all_within(
+                START_TIMEOUT_S, clients, SystemClientActor.connect, START_TIMEOUT_S
+            )
         except ClusterError as error:
             if is_local:
                 raise
@@ -79,28 +83,33 @@ class SystemLifecycle(ActorLifecycle):
             for replica in replicas:
                 self.group.spawn(self._track_leader, replica)
         timeout_s = START_TIMEOUT_S
-        ready = await self.group.call_all(replicas, "wait_recovered", timeout_s, work_s=timeout_s)
+        ready = await self.group.call_all_within(
+            timeout_s, replicas, HostActor.wait_recovered, timeout_s
+        )
         for replica in replicas:
             if not ready[replica]:
-                log = await self.group.call(replica, "end_of_log")
+                log = await self.group.call(replica, HostActor.end_of_log)
                 raise ClusterError(f"{replica} accepts no clients after {timeout_s:g} s; {log}")
         try:
             await asyncio.wait_for(self._has_leader.wait(), timeout_s)
         except TimeoutError:
-            log = await self.group.call(replicas[0], "end_of_log")
+            log = await self.group.call(replicas[0], HostActor.end_of_log)
             reason = f"no host leads after {timeout_s:g} s; {replicas[0]}: {log}"
             raise ClusterError(reason) from None
 
     async def _track_leader(self, replica: NodeId) -> None:
         """Have the clients follow a host whenever it wins an election."""
         while True:
-            term = await self.group.call(replica, "wait_for_leadership", self.view, math.inf)
-            if term > self.view:
+            term = await self.group.call(
+                replica, HostActor.wait_for_leadership, self.view, math.inf
+            )
+            if term is not None and term > self.view:
                 self.view = term
                 self.leader = replica.number
                 self._has_leader.set()
                 for client in self.group.with_role("client_actor"):
-                    self.group.members[client].handle.follow.remote(self.leader)
+                    handle = self.group.members[client].handle
+                    start_call(handle, SystemClientActor.follow, self.leader)
 
     # --- Faults ---
 
@@ -109,7 +118,7 @@ class SystemLifecycle(ActorLifecycle):
         hosts, clients = self._running_hosts_and_clients(addresses)
         self._down |= hosts
         self._paused -= hosts
-        await self.group.call_all(hosts, "kill")
+        await self.group.call_all(hosts, HostActor.kill)
         return await super().kill(clients) or bool(hosts)
 
     def can_restart(self, address: NodeId) -> bool:
@@ -119,7 +128,7 @@ class SystemLifecycle(ActorLifecycle):
     async def create(self, addresses: Collection[NodeId]) -> None:
         """Restart the processes of hosts."""
         self._down -= set(addresses)
-        await self.group.call_all(addresses, "start")
+        await self.group.call_all(addresses, RunActor.start)
 
     async def join_run(self, addresses: Collection[NodeId], ago_s: float) -> None:
         """Do nothing: an external system rejoins by itself, and its supervisor keeps sampling."""
@@ -133,7 +142,7 @@ class SystemLifecycle(ActorLifecycle):
         else:
             changed = hosts & self._paused
             self._paused -= changed
-        await self.group.call_all(changed, "set_paused", is_paused)
+        await self.group.call_all(changed, HostActor.set_paused, is_paused)
         return await super().set_paused(clients, is_paused) or bool(changed)
 
     def _running_hosts_and_clients(
@@ -149,7 +158,9 @@ class SystemLifecycle(ActorLifecycle):
         try:
             # If Ray is gone, the guardian shell of each `HostProcess` cleans up instead.
             if not ray_nodes.is_ray_gone():
-                members = [self.group.members[host] for host in self.group.with_role("replica")]
-                wait_for_exit([member.handle.shut_down.remote() for member in members])
+                hosts = [
+                    self.group.members[host].handle for host in self.group.with_role("replica")
+                ]
+                wait_for_exit([start_call(host, HostActor.shut_down) for host in hosts])
         finally:
             super().close()

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Coroutine
+from inspect import signature
 
 import pytest
 from ray.exceptions import (
@@ -15,6 +16,9 @@ from ray.exceptions import (
 from actors.cluster import actor_group, ray_nodes
 from actors.cluster.actor_group import ActorGroup, ActorRemoved, Member, failure_reason
 from actors.cluster.errors import ClusterError
+from actors.cluster.external_systems.system_actors import HostActor, SystemClientActor
+from actors.cluster.node_actors import ClientActor, ReplicaActor
+from actors.cluster.run_actors import RunActor
 from actors.protocols.types import NodeId
 from tests.support.fake_actors import Actor
 
@@ -46,6 +50,10 @@ def run_and_get_error(test: Test) -> str:
     return str(error.value)
 
 
+async def f(actor: Actor, *arguments: object) -> object:
+    """Stand for a remote method, whose answer is `Actor.answers["f"]`."""
+
+
 async def forever() -> None:
     await asyncio.Event().wait()
 
@@ -57,10 +65,10 @@ def _failed(cause: Exception) -> RayTaskError:
 def test_answers_are_in_the_order_of_the_addresses() -> None:
     async def test(group: ActorGroup, one: Actor, other: Actor) -> None:
         one.answers["f"], other.answers["f"] = 1, 2
-        answers = await group.call_all([B, A], "f", "x", 3)
+        answers = await group.call_all([B, A], f, "x", 3)
         assert list(answers.items()) == [(B, 2), (A, 1)]
         assert one.called("f") == other.called("f") == [["x", 3]]
-        assert await group.call_all([], "f") == {}
+        assert await group.call_all([], f) == {}
 
     run(test)
 
@@ -76,16 +84,45 @@ def test_a_timeout_names_the_silent_actors_and_the_problem_of_their_node(
 
     async def test(group: ActorGroup, one: Actor, other: Actor) -> None:
         one.answers["f"] = other.answers["f"] = ...
-        await group.call_all([A, B], "f")
+        await group.call_all([A, B], f)
 
     assert run_and_get_error(test) == f"{A}, {B}: f timed out after 0.01 s; its node is lost"
+
+
+def test_the_expected_work_extends_the_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(actor_group, "CALL_TIMEOUT_S", 0.0)
+
+    async def test(group: ActorGroup, one: Actor, other: Actor) -> None:
+        one.answers["f"] = ...
+        asyncio.get_running_loop().call_later(0.01, one.open["f"].set_result, 1)
+        assert await group.call_all_within(TIMEOUT_S, [A], f) == {A: 1}
+
+    run(test)
+
+
+@pytest.mark.parametrize(
+    ("method", "other_class"),
+    [
+        (ReplicaActor.is_leader, HostActor),
+        (ReplicaActor.set_link_delays, HostActor),
+        (ReplicaActor.wait_for_leadership, HostActor),
+        (ReplicaActor.wait_recovered, HostActor),
+        (ClientActor.results, SystemClientActor),
+        (HostActor.deploy, SystemClientActor),
+    ],
+)
+def test_unrelated_actors_that_get_the_same_call_have_the_same_signature(
+    method: Callable[..., object], other_class: type
+) -> None:
+    """Mypy checks a call only against the class that it names."""
+    assert signature(getattr(other_class, method.__name__)) == signature(method)
 
 
 def test_paused_actors_are_called_and_not_awaited() -> None:
     async def test(group: ActorGroup, one: Actor, other: Actor) -> None:
         one.answers["f"], other.answers["f"] = ..., 2
         group.members[A].is_paused = True
-        assert await group.call_all([A, B], "f") == {B: 2}
+        assert await group.call_all([A, B], f) == {B: 2}
         assert one.called("f") == [[]]
 
     run(test)
@@ -104,7 +141,7 @@ def test_a_run_ends_if_ray_stops_answering(
 def test_a_failed_call_raises_at_once_and_names_the_actor() -> None:
     async def test(group: ActorGroup, one: Actor, other: Actor) -> None:
         one.answers["f"], other.answers["f"] = ..., _failed(KeyError("x"))
-        await group.call_all([A, B], "f")
+        await group.call_all([A, B], f)
 
     assert run_and_get_error(test) == "client_actor-0 failed: KeyError: 'x'"
 
@@ -112,7 +149,7 @@ def test_a_failed_call_raises_at_once_and_names_the_actor() -> None:
 def test_answers_omit_removed_actors() -> None:
     async def test(group: ActorGroup, one: Actor, other: Actor) -> None:
         one.answers["f"], other.answers["f"] = ..., 2
-        asking = asyncio.create_task(group.call_all([A, B], "f"))
+        asking = asyncio.create_task(group.call_all([A, B], f))
         while not one.calls:
             await asyncio.sleep(0)
         del group.members[A]
@@ -120,7 +157,7 @@ def test_answers_omit_removed_actors() -> None:
         assert await asking == {B: 2}
         assert group.with_role("replica", "client_actor") == [B]
         with pytest.raises(ActorRemoved):
-            await group.call(A, "f")
+            await group.call(A, f)
 
     run(test)
 
@@ -150,7 +187,7 @@ The actor died because of an error raised in its creation task, ray::Replica.__i
 def test_a_constructor_that_fails_is_reported_in_one_line(cause: str, line: str) -> None:
     async def test(group: ActorGroup, one: Actor, other: Actor) -> None:
         one.answers["listen"] = RayError(CREATION_ERROR.format(cause=cause))
-        await group.call_all([A, B], "listen")
+        await group.call_all([A, B], RunActor.listen)
 
     assert run_and_get_error(test) == f"replica-0 died: {line}"
 
@@ -179,7 +216,7 @@ The actor died because its node has died. Node Id: e0
 def test_a_lost_node_is_reported_in_one_line(more: str) -> None:
     async def test(group: ActorGroup, one: Actor, other: Actor) -> None:
         one.answers["f"] = RayError(LOST_NODE_ERROR.format(more=more))
-        await group.call_all([A], "f")
+        await group.call_all([A], f)
 
     reason = "the actor's node was terminated unexpectedly: health check failed"
     assert run_and_get_error(test) == f"replica-0 died: {reason}"
@@ -229,7 +266,7 @@ def test_a_watched_actor_may_be_unreachable_for_a_while() -> None:
         while len(one.called("wait_for_failure")) < 2:
             await asyncio.sleep(0)
         one.answers["f"] = 1
-        assert await group.call_all([A], "f") == {A: 1}
+        assert await group.call_all([A], f) == {A: 1}
 
     run(test)
 
@@ -240,7 +277,7 @@ def test_the_error_for_an_unreachable_actor_includes_a_later_reason_from_ray() -
         group.watch(A)
         asyncio.get_running_loop().call_later(0.01, one.die)
         one.answers["f"] = UNAVAILABLE
-        await group.call_all([A], "f")
+        await group.call_all([A], f)
 
     assert run_and_get_error(test) == "replica-0 died: It is dead."
 
@@ -252,7 +289,7 @@ def test_an_unreachable_actor_is_reported_if_ray_finds_no_reason(
 
     async def test(group: ActorGroup, one: Actor, other: Actor) -> None:
         one.answers["f"] = UNAVAILABLE
-        await group.call_all([A], "f")
+        await group.call_all([A], f)
 
     assert run_and_get_error(test) == "replica-0 cannot be reached"
 
@@ -272,11 +309,11 @@ def test_the_death_of_a_removed_actor_has_no_effect() -> None:
         group.watch(B)
         del group.members[A]
         one.die()
-        assert await group.call_all([B], "f") == {B: None}
+        assert await group.call_all([B], f) == {B: None}
         new = Actor()
         group.members[A] = Member(new, "n1")
         group.watch(A)
-        assert await group.call_all([A], "f") == {A: None}
+        assert await group.call_all([A], f) == {A: None}
         assert new.called("f") == [[]]
 
     run(test)

@@ -11,6 +11,7 @@ import pytest
 from actors.cluster import clock_offsets
 from actors.cluster.actor_group import ActorGroup
 from actors.cluster.clock_offsets import ClockOffsets
+from actors.cluster.run_actors import RunActor
 from actors.protocols.types import NodeId
 from actors.runtime.tracing.trace import NO_MARKS, Trace
 
@@ -29,10 +30,11 @@ class SkewedActors(ActorGroup):
     def running(self, _: Iterable[NodeId]) -> list[NodeId]:
         return [HOST, CLIENT]
 
-    async def call_all(self, actors: Iterable[NodeId], method: str, *_: Any, **__: Any) -> Any:
+    async def call_all(self, actors: Iterable[NodeId], method: object) -> Any:
         read_at, self.now = self.now + 0.003, self.now + 0.004
         times = {HOST: skewed(read_at), CLIENT: read_at}
-        return {actor: actor.role if method == "clock_id" else times[actor] for actor in actors}
+        is_id = method is RunActor.clock_id
+        return {actor: actor.role if is_id else times[actor] for actor in actors}
 
 
 def test_offset_and_drift_are_removed_but_for_the_asymmetry_of_calls(

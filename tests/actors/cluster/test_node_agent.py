@@ -188,7 +188,7 @@ def node() -> str:
 
 def folder_of(agents: NodeAgents) -> Path:
     async def ask() -> Path:
-        return Path(await agents.call(node(), "run_directory"))
+        return Path(await agents.call(node(), NodeAgent.run_directory))
 
     return asyncio.run(ask())
 
