@@ -30,7 +30,7 @@ class _Body(msgspec.Struct):
     title: str | None = None
     note: str | None = None
     previous: dict[str, str] = {}
-    """The title and the note from which an edit started."""
+    """The title and the note from which an edit started; by default, the stored ones."""
     id: str = ""
 
 
@@ -101,7 +101,8 @@ class _Routes:
             texts["title"] = " ".join(body.title.split())
         if body.note is not None:
             texts["note"] = body.note.strip()
-        edit_notes(folder, texts, body.previous)
+        stored = msgspec.structs.asdict(read_notes(folder))
+        edit_notes(folder, texts, stored | body.previous)
 
     def _delete(self, body: _Body) -> object:
         (row,) = self._list.rows([self._listed(body.name)])

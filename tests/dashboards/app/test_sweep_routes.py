@@ -94,9 +94,9 @@ def test_stale_edits_of_different_fields_merge_and_those_of_one_field_are_refuse
     assert read_notes(results.root / "before") == Notes("LAN", "first")
 
 
-def test_only_someone_who_has_seen_a_note_can_clear_it(client: FlaskClient) -> None:
+def test_a_page_clears_only_a_note_that_it_has_shown(client: FlaskClient) -> None:
     post(client, "edit", name="before", note="first")
-    post(client, "edit", name="before", title="LAN", note="")
+    post(client, "edit", name="before", title="LAN", note="", previous={"note": ""})
     assert listed(client)["before"]["note"] == "first"
     post(client, "edit", name="before", note="", previous={"note": "first"})
     assert listed(client)["before"]["note"] == ""
