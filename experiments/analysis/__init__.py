@@ -65,7 +65,6 @@ if TYPE_CHECKING:
     from experiments.analysis.warnings.result_checks import group_by_rule
     from experiments.metrics.bottlenecks.host_resources import (
         RESOURCE_OF_USAGE,
-        are_external,
         has_real_hosts,
         limits_of,
         own_capacities,
@@ -107,5 +106,6 @@ if TYPE_CHECKING:
         window_bins,
     )
     from experiments.model.capacity import batch_settings
+    from experiments.schema.rows import are_external
 else:
     __getattr__, __dir__ = exports_of(__name__)

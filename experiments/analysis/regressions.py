@@ -166,7 +166,7 @@ def compare(
     - `verdict`: the worst of those verdicts, unless the point is lost or only one side has it.
     """
     runs_a, runs_b = _prepare_for_matching(runs_a, runs_b)
-    keys = varying_settings(runs_a, runs_b)
+    keys = _matching_keys(runs_a, runs_b)
     points_a, points_b = group_by_point(runs_a, keys), group_by_point(runs_b, keys)
     points = sorted(points_a | points_b)
     sides_a = _build_sides([points_a.get(point, []) for point in points])
@@ -185,7 +185,7 @@ def changes(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> pd.DataFrame:
     listed, because older results do not record its uncommitted changes.
     """
     runs_a, runs_b = _prepare_for_matching(runs_a, runs_b)
-    keys = varying_settings(runs_a, runs_b)
+    keys = _matching_keys(runs_a, runs_b)
     matching_a, matching_b = _runs_of_common_points(runs_a, runs_b, keys)
     settings = [key for key in _SETTINGS if key not in (*keys, "own_files")]
     if matching_a.empty:
@@ -246,8 +246,12 @@ def why_not_comparable(points: pd.DataFrame, runs_a: pd.DataFrame, runs_b: pd.Da
 
 def varying_settings(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> list[str]:
     """Return the settings that distinguish points; none if each side has a single point."""
-    swept_a, swept_b = map(swept_settings, _prepare_for_matching(runs_a, runs_b))
-    keys = [key for key in _SETTINGS if key in (*swept_a, *swept_b)]
+    return _matching_keys(*_prepare_for_matching(runs_a, runs_b))
+
+
+def _matching_keys(prepared_a: pd.DataFrame, prepared_b: pd.DataFrame) -> list[str]:
+    swept = {*swept_settings(prepared_a), *swept_settings(prepared_b)}
+    keys = [key for key in _SETTINGS if key in swept]
     # `own_files` numbers the versions of a user's files within one result set. Only their digests
     # can be compared between two sets.
     return ["own_digests" if key == "own_files" else key for key in keys]

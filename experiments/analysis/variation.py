@@ -112,9 +112,9 @@ class Variation:
         self._codes = {key: pd.factorize(table[key])[0] for key in differing}
         if "suite" in self._codes and self.follows("suite", *(set(self._codes) - {"suite"})):
             del self._codes["suite"]
-        self.keys = [
-            key for key in wanted if key in self._codes and not _goes_without_saying(table, key)
-        ]
+        # Too few clients leave regions empty. That changes the latency, so it has to be shown.
+        table = table.assign(clients=CHOSEN)
+        self.keys = [key for key in wanted if key in self._codes and not only_follows(table, key)]
         """The columns that differ, except those that only follow their derived default."""
 
     def count(self, *keys: str) -> int:
@@ -139,11 +139,11 @@ class Variation:
         return self.follows(key, umbrella, PROTOCOL, *within)
 
 
-def _goes_without_saying(table: pd.DataFrame, key: str) -> bool:
+def only_follows(table: pd.DataFrame, key: str) -> bool:
+    """Return whether a setting has, in every row, the value that the other settings imply."""
     if key == "execution_threads":
         return executes_on_all_cores(table)
-    # Too few clients leave regions empty. That changes the latency, so it has to be shown.
-    return key in DERIVED and bool(has_derived_default(table.assign(clients=CHOSEN), key).all())
+    return key in DERIVED and bool(has_derived_default(table, key).all())
 
 
 def executes_on_all_cores(table: pd.DataFrame) -> bool:

@@ -221,3 +221,8 @@ def cell(row: Mapping[str, object], column: str) -> Any:
 def is_external(row: RunOrPoint) -> bool:
     """Return whether a run or a point is of an external system, such as etcd."""
     return bool(row.get("system_version"))
+
+
+def are_external(table: "pd.DataFrame") -> "pd.Series[bool]":
+    """Return `is_external` for each row of a table."""
+    return table.reindex(columns=["system_version"], fill_value="")["system_version"] != ""

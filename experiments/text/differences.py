@@ -10,11 +10,7 @@ from actors.notation.formatting import counted, joined
 from actors.protocols.registry import PROTOCOLS
 from experiments.analysis import regressions
 from experiments.analysis.sweep_pair import SweepPair
-from experiments.analysis.variation import (
-    executes_on_all_cores,
-    has_derived_default,
-    without_implied,
-)
+from experiments.analysis.variation import only_follows, without_implied
 from experiments.schema import suite_order
 from experiments.schema.peak_roles import as_asked
 from experiments.schema.points import POINT
@@ -144,12 +140,10 @@ def _of_settings(
 
 def _has_only_followed(key: str, runs: pd.DataFrame) -> bool:
     """Return whether a setting differs only because another does, among the runs that read it."""
-    if key == "execution_threads":
-        return executes_on_all_cores(runs)
     if key in FOLLOWERS.values():  # In older results they did not follow, for any protocol.
         built_in = PROTOCOLS.built_in()
         runs = runs[~runs["protocol"].isin([n for n, p in built_in.items() if not p.orders_ids])]
-    return bool(has_derived_default(runs, key).all())
+    return only_follows(runs, key)
 
 
 def _listed(texts: Sequence[str], unit: str) -> str:

@@ -1,7 +1,8 @@
 """A `Ratio` of two measured numbers, and the `Verdict` on which of them is better.
 
-`Ratio.of` is the only comparison. Tables, figures, claims and the advice all use it, so they cannot
-disagree about a tie. More throughput is better, and less of any other measure.
+Tables, figures, claims and the advice all use `Ratio.of`, so they cannot disagree about a tie. More
+throughput is better, and less of any other measure. A check with its own threshold, as in
+`regressions`, shares only the noise test: `times_of` and `judge`.
 """
 
 import math
@@ -58,16 +59,16 @@ class Ratio(NamedTuple):
         is_better = _rank(cell.estimate, cell.measure) <= _rank(base.estimate, cell.measure)
         better, worse = (cell, base) if is_better else (base, cell)
         higher, lower = (better, worse) if cell.measure == THROUGHPUT else (worse, better)
-        as_measured = _judge_lead(better, worse, times_of(higher.point, lower.point, cell.measure))
+        times = times_of(cell.point, base.point, cell.measure)
+        lead = times if higher is cell else times_of(base.point, cell.point, cell.measure)
+        as_measured = _judge_lead(better, worse, lead)
         if as_measured.is_clear:
             as_measured = Verdict.BETTER if is_better else Verdict.WORSE
         bound = cell.estimate.over(base.estimate).bound
         gap_may_close = lower.estimate.may_be_higher or higher.estimate.may_be_lower
         may_change = gap_may_close if as_measured.is_clear else bound != "exact"
-        times = times_of(cell.point, base.point, cell.measure)._replace(bound=bound)
-        return cls(
-            cell, base, times, Verdict.INCONCLUSIVE if may_change else as_measured, as_measured
-        )
+        verdict = Verdict.INCONCLUSIVE if may_change else as_measured
+        return cls(cell, base, times._replace(bound=bound), verdict, as_measured)
 
     @classmethod
     def if_measured(cls, cell: Cell, base: Cell) -> Self | None:

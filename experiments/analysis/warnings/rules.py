@@ -16,13 +16,12 @@ from experiments.analysis.warnings.rule import Rule
 from experiments.analysis.warnings.run_facts import SAMPLES_MIN
 from experiments.metrics import offered_load
 from experiments.metrics.bottlenecks.detection import BATCH_SHARE_MAX, REAL_SATURATED_SHARE
-from experiments.metrics.bottlenecks.host_resources import are_external
 from experiments.metrics.compaction import CYCLES_MIN
 from experiments.metrics.served_clients import STARVED_FACTOR, STARVED_SHARE_MAX
 from experiments.schema import bottleneck
 from experiments.schema.bottleneck import Cause
 from experiments.schema.peak_roles import AT
-from experiments.schema.rows import runs_in
+from experiments.schema.rows import are_external, runs_in
 from experiments.suite.run_config import WINDOW_ERROR_MAX, RunConfig
 
 TOO_SHORT = "too-short"

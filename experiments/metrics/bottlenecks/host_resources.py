@@ -8,8 +8,6 @@ import math
 from collections.abc import Mapping
 from typing import NamedTuple
 
-import pandas as pd
-
 from actors.protocols.config import CPU_COSTS
 from experiments.schema.bottleneck import Cause
 from experiments.schema.rows import RunOrPoint, cell, is_external
@@ -103,8 +101,3 @@ def _has_own_resources(row: RunOrPoint) -> bool:
     """Return whether each host had a node or cores of its own. Older results show it by a link."""
     has_node = row.get("own_node", math.nan) > 0 or row.get("link_mbit_s", math.nan) > 0
     return bool(has_node or row["cores_per_host"])
-
-
-def are_external(table: pd.DataFrame) -> "pd.Series[bool]":
-    """Return which runs or points of a table are of an external system, such as etcd."""
-    return table.get("system_version", pd.Series("", table.index)) != ""

@@ -17,9 +17,8 @@ from actors.notation.formatting import (
     listed,
 )
 from experiments.analysis.regions import place_in_regions
-from experiments.metrics.bottlenecks.host_resources import are_external
 from experiments.metrics.host_usage import has_single_leader
-from experiments.schema.rows import runs_in
+from experiments.schema.rows import are_external, runs_in
 from experiments.storage import presentations
 from experiments.suite.defaults import default_settings
 from experiments.suite.run_config import DECLARED, Trait, settings_with

@@ -21,13 +21,12 @@ from experiments.analysis.estimates.precision import (
 )
 from experiments.analysis.reference_rate import reference_order
 from experiments.analysis.regressions import group_by_point
-from experiments.metrics.bottlenecks.host_resources import are_external
 from experiments.metrics.measurement_window import measured_window
 from experiments.metrics.stopping_rule import CHANGE_SHARE_MAX, INTERVAL_SHARE_MAX
 from experiments.schema.bottleneck import RESOURCES, SATURATED_SHARE
 from experiments.schema.peak_roles import AT as AT_PEAK
 from experiments.schema.points import POINT
-from experiments.schema.rows import Run, runs_in
+from experiments.schema.rows import Run, are_external, runs_in
 from experiments.schema.validity import is_valid
 from experiments.suite.revisions import revision_of
 from experiments.suite.run_config import WINDOW_ERROR_MAX

@@ -10,12 +10,8 @@ from collections.abc import Iterator
 import pandas as pd
 
 from actors.notation.formatting import counted_values, format_values, listed
-from experiments.metrics.bottlenecks.host_resources import (
-    are_external,
-    has_real_hosts,
-    own_capacities,
-)
-from experiments.schema.rows import runs_in
+from experiments.metrics.bottlenecks.host_resources import has_real_hosts, own_capacities
+from experiments.schema.rows import are_external, runs_in
 from experiments.storage.presentations import protocol_name
 from experiments.text.methods.clauses import for_each, protocol_names
 from experiments.text.methods.references import cite

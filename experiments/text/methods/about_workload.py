@@ -23,9 +23,8 @@ from actors.notation.formatting import (
     listed,
     round_significant,
 )
-from experiments.metrics.bottlenecks.host_resources import are_external
 from experiments.metrics.trace_mix import trace_mix
-from experiments.schema.rows import runs_in
+from experiments.schema.rows import are_external, runs_in
 from experiments.storage import presentations
 from experiments.suite.defaults import default_settings
 from experiments.suite.run_config import config_of

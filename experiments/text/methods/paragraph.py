@@ -12,8 +12,8 @@ from pathlib import Path
 import pandas as pd
 
 from actors.notation.formatting import counted_values, format_values, listed
-from experiments.metrics.bottlenecks.host_resources import are_external
 from experiments.schema.points import is_planned
+from experiments.schema.rows import are_external
 from experiments.schema.validity import is_valid
 from experiments.schema.variants import has_groups
 from experiments.storage.presentations import protocol_name
