@@ -14,7 +14,7 @@ import numpy as np
 
 from actors.protocols.config import WorkloadConfig, Writes
 from actors.protocols.request_batch import U32, ByteStringArray
-from actors.protocols.verdict.history_verdict import History, HistoryRecorder, judge_histories
+from actors.protocols.verdict.history_verdict import Histories, History, HistoryRecorder
 from actors.services.kv import SERVICE, KvService
 from actors.services.kv_commands import READS
 
@@ -39,7 +39,7 @@ def main() -> None:
         )
         history = record_store(config, options.operations, options.unknown, is_stale=is_stale)
         began_s = time.process_time()
-        verdict = judge_histories(SERVICE.workload(config), [[history]])
+        verdict = Histories(SERVICE.workload(config), [[history]]).judge()
         store, cpu_s = "stale" if is_stale else "correct", time.process_time() - began_s
         print(f"{writes}, {store} store: {verdict.decision} after {cpu_s:.1f} s of CPU")
         for sentence in verdict.proof:

@@ -168,13 +168,11 @@ class AttackSteps:
         words = f"run the clock of host {host} at rate {rate:.3f}"
         return Fault(0.0, words, partial(self._system.set_clock, host, rate))
 
-    def _delay_messages(
-        self, host: ReplicaId, by_s: float, after_s: float = 0.0, to: ReplicaId | None = None
-    ) -> Fault:
+    def _delay_messages(self, host: ReplicaId, by_s: float, to: ReplicaId | None = None) -> Fault:
         """Delay the messages from a host by `by_s`: those to the host `to`, or else all."""
         act = partial(self._system.slow, host, to, by_s)
         where = "" if to is None else f" to host {to}"
-        return Fault(after_s, f"slow host {host}{where} by {by_s * 1e3:g} ms", act)
+        return Fault(0.0, f"slow host {host}{where} by {by_s * 1e3:g} ms", act)
 
     def _heal(self, after_s: float = 0.0, when: Condition = always) -> Fault:
         """Remove all partitions and additional delays."""

@@ -56,10 +56,6 @@ class Regions:
         regions = len(self.names)
         return self._delays_ms[one % regions][other % regions]
 
-    def nearest_hosts(self, client_actor: int, replicas: int) -> list[ReplicaId]:
-        """Return the hosts that are nearest to a client actor."""
-        return self.nearest_among(client_actor, range(replicas))
-
     def nearest_among(self, client_actor: int, hosts: Sequence[ReplicaId]) -> list[int]:
         """Return the positions in `hosts` of those that are nearest to a client actor."""
         delays = [self.delay_ms(client_actor, host) for host in hosts]

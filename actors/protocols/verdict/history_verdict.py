@@ -283,13 +283,6 @@ class Histories:
         )
 
 
-def judge_histories(
-    workload: Workload, clocks: Sequence[Sequence[History]], *, is_complete: bool = True
-) -> HistoryVerdict:
-    """Return the verdict on `Histories` whose keys are not read back."""
-    return Histories(workload, clocks, is_complete=is_complete).judge()
-
-
 def _to_operations(workload: CheckedWorkload, rows: Rows) -> tuple[Operations, bool]:
     """Return rows as operations, and whether their values repeat."""
     accesses = workload.accesses(rows["client"], rows["sequence"], rows["reply"])

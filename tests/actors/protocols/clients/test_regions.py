@@ -13,12 +13,12 @@ def test_hosts_and_client_actors_are_assigned_to_regions_in_turn() -> None:
     regions = parse(CUSTOM_TABLE)
     assert [regions.name(number) for number in range(4)] == ["paris", "tokyo", "ohio", "paris"]
     assert (regions.delay_ms(0, 1), regions.delay_ms(2, 1), regions.delay_ms(0, 3)) == (110, 75, 0)
-    assert regions.nearest_hosts(client_actor=5, replicas=5) == [2]
-    assert regions.nearest_hosts(client_actor=0, replicas=5) == [0, 3]
+    assert regions.nearest_among(5, range(5)) == [2]
+    assert regions.nearest_among(0, range(5)) == [0, 3]
 
 
 def test_without_regions_all_hosts_are_equally_near() -> None:
-    assert parse("").nearest_hosts(1, 3) == [0, 1, 2]
+    assert parse("").nearest_among(1, range(3)) == [0, 1, 2]
     assert parse("").delay_ms(0, 1) == 0
 
 
@@ -108,7 +108,7 @@ def test_latencies_match_the_round_trips_between_regions(replicas: int) -> None:
         accepted = quorum([path_ms(0, host, 0) for host in hosts])
         assert measured == pytest.approx(path_ms(client, 0, client) + accepted, abs=3)
     for client, measured in enumerate(_mean_ms("spaxos", replicas)):
-        (origin, *_) = regions.nearest_hosts(client, replicas)
+        (origin, *_) = regions.nearest_among(client, range(replicas))
         stable = quorum([path_ms(origin, host, 0) for host in hosts])
         executed = quorum([max(path_ms(0, host, origin), path_ms(0, origin)) for host in hosts])
         assert measured == pytest.approx(path_ms(client, origin, client) + stable + executed, abs=3)

@@ -16,10 +16,10 @@ from actors.protocols.config import WorkloadConfig, Writes
 from actors.protocols.execution.accesses import INITIAL, NOTHING, Accesses
 from actors.protocols.request_batch import Bytes, ByteStringArray, U32s
 from actors.protocols.verdict.history_verdict import (
+    Histories,
     History,
     HistoryRecorder,
     HistoryVerdict,
-    judge_histories,
 )
 from actors.services.registry import SERVICES
 from tests.benchmarks.histories import record_store
@@ -63,7 +63,7 @@ def _judge(*ops: Op, repeats_values: bool = False, is_complete: bool = True) -> 
         elif op.outcome != "open":
             getattr(recorder, op.outcome)(client, 1)
     clocks = [[recorder.history()] for recorder in recorders.values()]
-    return judge_histories(workload, clocks, is_complete=is_complete)
+    return Histories(workload, clocks, is_complete=is_complete).judge()
 
 
 def _has_an_order(ops: Sequence[Op], store: tuple[int, ...] = (INITIAL, INITIAL)) -> bool:
@@ -191,7 +191,7 @@ def test_what_cannot_be_checked_is_undecided() -> None:
     recorder.sent(0, 1, 0.0)
     recorder.ok(0, 1, b"", 1.0)
     verdicts = [
-        judge_histories(null, [[recorder.history()]]),
+        Histories(null, [[recorder.history()]]).judge(),
         _judge(Op(0, 1, written=1, outcome="unknown")),
         _judge(Op(0, 1, written=1)),
         _judge(Op(0, 1, read=1), repeats_values=True, is_complete=False),
@@ -204,7 +204,7 @@ def _store(writes: Any, *, is_stale: bool = False) -> tuple[HistoryVerdict, Hist
     config = WorkloadConfig(service="kv", kv_writes=writes, kv_keys=20, clients=8, request_bytes=16)
     history = record_store(config, 5000, unknown=20, failed=30, is_stale=is_stale)
     sent = pickle.loads(pickle.dumps(history))  # noqa: S301 - our own bytes, as Ray sends them
-    return judge_histories(SERVICES.find("kv").workload(config), [[sent]]), history
+    return Histories(SERVICES.find("kv").workload(config), [[sent]]).judge(), history
 
 
 @pytest.mark.parametrize("writes", get_args(Writes))
