@@ -1,6 +1,7 @@
 """Complete runs without Ray: actors are objects of this process, and their calls are tasks."""
 
 import asyncio
+from functools import wraps
 from typing import Any
 
 import pytest
@@ -163,6 +164,7 @@ def test_the_wait_for_the_last_replies_begins_when_the_faults_have_ended(
     gave_up = asyncio.Event()
     run_load, end_faults = run_actors.LoadActor.run, FaultInjector._end
 
+    @wraps(run_actors.LoadActor.run)  # A remote call goes by the name of its method.
     async def run_without_waiting(self: run_actors.LoadActor, load_s: float) -> bool:
         assert not await run_load(self, load_s)
         gave_up.set()
