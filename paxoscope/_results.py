@@ -23,7 +23,7 @@ from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.sweep import Sweep
 from experiments.analysis.sweep_pair import SweepPair
 from experiments.analysis.warnings.result_checks import group_by_rule
-from experiments.errors import InputError
+from experiments.errors import InputError, exporting
 from experiments.schema.points import POINT, varying_settings
 from experiments.schema.validity import is_valid
 from experiments.terminal import Terminal, visible
@@ -222,12 +222,11 @@ class Results:
         """Write the HTML report of the whole folder, and return its path."""
         return folder_report.write(self.folder)
 
+    @exporting("the table")
     def __repr__(self) -> str:
-        """Return what `paxoscope run` prints at its end, and where the results are."""
+        """Return the warnings and the result as in the terminal, and where the results are."""
         screen = StringIO()
         console = Terminal(file=screen, force_terminal=False, force_jupyter=False)
-        if self._sweep.points.empty:
-            console.print(repr(self.findings), soft_wrap=True)
         print_warnings(console, self._sweep, self.runs)
         print_result(console, self._sweep)
         total = f"{counted_values([len(self.runs)], 'run')} in {self.folder}"

@@ -67,6 +67,8 @@ def run(
     """
     if parallel is not None and not (isinstance(parallel, Integral) and parallel > 0):
         raise ArgumentError("parallel", parallel, "must be a whole number from 1")
+    if "suite" in settings:
+        raise ArgumentError("suite", settings["suite"], "must come first, without its keyword")
     overrides = from_python(settings)
     console = Terminal(stderr=True, highlight=False)
     # After an interruption, the user is shown this very call, which resumes the suite.
@@ -77,12 +79,8 @@ def run(
     with signals_as_exceptions():
         source = suite_of_settings(overrides) if suite is None else fspath(suite)
         sweep = prepare_sweep(source, None if out is None else expand_home(out), console, overrides)
-        words = [
-            "run",
-            fspath(suite or sweep.folder / store.SUITE_FILE),
-            "--out",
-            str(sweep.folder),
-        ]
+        path_or_name = fspath(suite or sweep.folder / store.SUITE_FILE)
+        words = ["run", path_or_name, "--out", str(sweep.folder)]
         words += [
             "--peak" if key == "peak" else f"--set={key}={json.dumps(value, default=str)}"
             for key, value in overrides.items()

@@ -239,10 +239,9 @@ def start_suite(
                     job_file.mark_for_cluster(path)
                 else:
                     forget_jobs(path)
-                if parent:
-                    PreparedSweep(suite, path, results.root / parent).record_parent()
         except OSError as error:
             raise InputError(f"{path}: cannot be written: {error.strerror}") from error
+        PreparedSweep(suite, path, results.root / parent if parent else None).record_parent()
         results.background.start(task)
 
 

@@ -101,8 +101,7 @@ class _Routes:
             texts["title"] = " ".join(body.title.split())
         if body.note is not None:
             texts["note"] = body.note.strip()
-        stored = msgspec.structs.asdict(read_notes(folder))
-        edit_notes(folder, texts, stored | body.previous)
+        edit_notes(folder, texts, body.previous)
 
     def _delete(self, body: _Body) -> object:
         (row,) = self._list.rows([self._listed(body.name)])

@@ -31,7 +31,7 @@ from dashboards.figures.placement import placement, read_shown_run, shown_run
 from dashboards.figures.scatter import custom
 from dashboards.figures.style import theme
 from dashboards.figures.time_series.events import has_faults, select_runs
-from dashboards.figures.time_series.faults import runs_with_faults
+from dashboards.figures.time_series.faults import has_any_fault, runs_with_faults
 from dashboards.figures.time_series.partitions import costs_of_broken_links
 from dashboards.figures.time_series.run import run_over_time
 from dashboards.figures.time_series.side_by_side import faults_over_time
@@ -261,10 +261,6 @@ def _with_faults(runs: pd.DataFrame) -> pd.DataFrame:
     return runs[has_faults(runs)]
 
 
-def _has_any_fault(points: pd.DataFrame) -> bool:
-    return bool(points["faults"].any())
-
-
 def _open_loop_runs(runs: pd.DataFrame) -> pd.DataFrame:
     return runs[runs["arrival_rate_rps"] > 0]
 
@@ -336,7 +332,7 @@ _ENTRIES = (
         faults_over_time,
         read=_reader_of_runs(_worst_runs, "timeline", "latency", "events"),
         shown=_with_faults,
-        applies_to_filtered=_has_any_fault,
+        applies_to_filtered=has_any_fault,
         follows=("columns",),
     ),
     _sweep_figure(host_usage, _of_host_load),
@@ -349,13 +345,13 @@ _ENTRIES = (
         latency.waits_after_faults,
         read=_read_trials,
         shown=_with_faults,
-        applies_to_filtered=_has_any_fault,
+        applies_to_filtered=has_any_fault,
         follows=(*_PANELS, "log_x"),
     ),
     CatalogueFigure(
         costs_of_broken_links,
         read=_reader_of_runs(_with_faults, "timeline", "events"),
-        applies_to_filtered=_has_any_fault,
+        applies_to_filtered=has_any_fault,
         follows=_BARS,
     ),
     CatalogueFigure(

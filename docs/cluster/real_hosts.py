@@ -17,10 +17,11 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser()
     parser.add_argument("--out", default="~/results/real_hosts", help="result folder on the head")
     results = paxoscope.run("real_hosts", out=parser.parse_args().out)
-    print(results)
-    print(f"report: {results.report()}")
-
-    fetch = ["ray", "rsync-down", CLUSTER_FILE, str(results.folder), "cluster-results/"]
-    print("\nTo explore the results with `paxoscope dashboard cluster-results`, fetch them:")
-    print(f"  {shlex.join(fetch)}")
+    try:
+        print(results)
+        print(f"report: {results.report()}")
+    finally:
+        fetch = ["ray", "rsync-down", CLUSTER_FILE, str(results.folder), "cluster-results/"]
+        print("\nTo explore the results with `paxoscope dashboard cluster-results`, fetch them:")
+        print(f"  {shlex.join(fetch)}")
     sys.exit(0 if results else 1)

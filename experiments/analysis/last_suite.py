@@ -49,7 +49,7 @@ def is_of_last_suite(table: pd.DataFrame, folder: Path) -> "pd.Series[bool]":
         # `NAMES` are the columns that name the case, the host profile, the workload and the disk.
         for names, runs in asked.groupby(list(NAMES)):
             possible = _possible_values(suite, *map(str, names))
-            matches = [_has_any(runs, key, possible.get(key, ())) for key in varying]
+            matches = [_has_any(runs, key, possible.get(key, ()), suite) for key in varying]
             belongs[runs.index] = np.logical_and.reduce(matches)
         # Each kind of search has its own loads below the peak.
         belongs &= table["peak_role"] != (BELOW if suite.load else RATE)
@@ -71,9 +71,11 @@ def accepted_p99_ms(folder: Path | None) -> float:
     return math.inf
 
 
-def _has_any(runs: pd.DataFrame, key: str, values: Sequence[object]) -> "pd.Series[bool]":
+def _has_any(
+    runs: pd.DataFrame, key: str, values: Sequence[object], suite: Suite
+) -> "pd.Series[bool]":
     """Return which runs have one of the values. A derived default replaces the global one."""
-    default = default_settings().get(key)
+    default = default_settings(revision=suite.revision).get(key)
     if key not in DERIVED or AUTO not in values or default not in values:
         return runs[key].isin(values)
     is_derived = pd.Series(has_derived_default(runs, key), runs.index)

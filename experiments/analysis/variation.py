@@ -5,7 +5,7 @@ that sets several others: the case, the folder, or a preset such as the profile.
 have its own values under it.
 """
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 import numpy as np
@@ -23,9 +23,10 @@ from experiments.schema.points import (
 )
 from experiments.storage.store import CONFIGURATION_COLUMNS
 from experiments.suite import SHOWN_CHOICES
+from experiments.suite.defaults import defaults_ever
 from experiments.suite.derived import DERIVED, SOURCES, derived_defaults
 from experiments.suite.revisions import former_leaders
-from experiments.suite.run_config import IMPLIED, NAMES, WINDOWS, RunConfig
+from experiments.suite.run_config import IMPLIED, NAMES, WINDOWS
 
 PROTOCOL = "protocol"
 
@@ -88,11 +89,10 @@ def changed_between_folders(table: pd.DataFrame) -> list[str]:
 
 def without_implied(table: pd.DataFrame, keys: Sequence[str]) -> list[str]:
     """Return the `keys` without the settings whose values a preset among them explains."""
-    defaults = RunConfig()
 
     def is_implied(key: str, preset: str) -> bool:
         return key in _SET_BY_PRESET[preset] and all(
-            value == IMPLIED[preset].get(name, {}).get(key, getattr(defaults, key))
+            _is_default(value, key, IMPLIED[preset].get(name, {}))
             for name, value in set(rows_of(table, [preset, key]))
         )
 
@@ -156,9 +156,12 @@ def has_derived_default(table: pd.DataFrame, key: str) -> NDArray[np.bool_]:
     """Return for each row whether a setting has the default that its other settings imply."""
     if key not in DERIVED or not all(source in table for source in SOURCES):
         return np.zeros(len(table), bool)
-    fallback = getattr(RunConfig(), key)
     rows = table[[key, *SOURCES]].to_dict("records")
-    return np.array([row[key] == derived_defaults(row).get(key, fallback) for row in rows], bool)
+    return np.array([_is_default(row[key], key, derived_defaults(row)) for row in rows], bool)
+
+
+def _is_default(value: object, key: str, implied: Mapping[str, object]) -> bool:
+    return value == implied[key] if key in implied else value in defaults_ever(key)
 
 
 def usual_load(points: pd.DataFrame) -> str:

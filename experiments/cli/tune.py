@@ -57,8 +57,8 @@ def run(
     command = Command(
         suite.name, folder, console, address=address, parallel=runs_per_round, is_tuning=True
     )
+    sweep.record_parent()
     with command, ResultsWriter(folder, suite) as results:
-        sweep.record_parent()
         new_plan = partial(TuningPlan, searches, results, partial(_print_trial, console))
         command.drive_until_placed_alike(new_plan, results)
         if not command.has_run:

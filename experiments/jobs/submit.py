@@ -84,8 +84,8 @@ def submit(
     sweep = prepare_sweep(path_or_name, out, Terminal(), overrides)
     suite, folder = sweep.suite, sweep.folder
     client = connect(destination)
+    sweep.record_parent()
     with ResultsWriter(folder, suite) as results:
-        sweep.record_parent()
         missing = pending_runs(suite, results)
         # A missing run that is stored has failed. The job retries it, and does not get its row.
         failed_run_ids = set(stored_ids(missing, results).values())

@@ -43,9 +43,10 @@ class PreparedSweep(NamedTuple):
         return None
 
     def record_parent(self) -> None:
-        """Make the parent, if any, the default baseline. The folder must exist."""
+        """Make the parent, if any, the default baseline. Call this before opening the folder."""
         if parent := self.parent:
-            with suppress(InputError, OSError):  # The results matter more.
+            # The results matter more, and whoever opens the folder next reports its problems.
+            with suppress(InputError, OSError), store.ResultsWriter(self.folder, self.suite):
                 update_notes(self.folder, parent=parent.as_posix())
 
 

@@ -85,11 +85,11 @@ def run_suite(
     line of this process.
     """
     suite, folder = sweep.suite, sweep.folder
+    sweep.record_parent()
     with Command(
         suite.name, folder, console, address=address, parallel=parallel, resume_with=command
     ) as runner:
         finished = runner.run(suite, folder)
-    sweep.record_parent()
     if not runner.has_run:
         print_nothing_to_run(console, suite, finished.runs)
     return finished

@@ -40,15 +40,12 @@ def edit_notes(folder: Path, texts: Mapping[str, str], previous: Mapping[str, st
     """Save the fields of `texts` that differ from the `previous` ones, which their author saw.
 
     Raise StaleEditError, and save nothing, if someone else has changed one of these fields since.
-    A field without a previous text is replaced unchecked, but is never cleared.
+    A field without a previous text is replaced unchecked.
     """
-    changes = {key: text for key, text in texts.items() if text != previous.get(key, "")}
     stored = msgspec.structs.asdict(read_notes(folder))
-    conflicts = {
-        key: stored[key]
-        for key, text in changes.items()
-        if key in previous and stored[key] not in (previous[key], text)
-    }
+    seen = {**stored, **previous}
+    changes = {key: text for key, text in texts.items() if text != seen[key]}
+    conflicts = {key: stored[key] for key in changes if stored[key] not in (seen[key], texts[key])}
     if conflicts:
         raise StaleEditError(conflicts)
     if changes:

@@ -14,6 +14,7 @@ from typing import Any
 
 from actors.notation.formatting import format_value
 from experiments.errors import InputError
+from experiments.suite.definition import without_keys
 from experiments.suite.overrides import as_list
 from experiments.suite.run_config import IMPLIED, RunConfig, check_setting, implied
 
@@ -28,7 +29,7 @@ def override(cases: Cases, values: Mapping[str, Any]) -> tuple[dict[str, str], C
     if that still describes it. Otherwise it gets a name that lists its settings. If it now equals
     another case, both become one.
     """
-    remaining_settings = {name: _without_overridden(case, values) for name, case in cases.items()}
+    remaining_settings = {name: without_keys(values, case) for name, case in cases.items()}
     unchanged_names = [name for name in cases if _name_still_fits(name, cases, values)]
     new_names: dict[str, str] = {}
     new_cases: dict[str, Mapping[str, Any]] = {}
@@ -49,10 +50,6 @@ def override(cases: Cases, values: Mapping[str, Any]) -> tuple[dict[str, str], C
     return new_names, new_cases
 
 
-def _without_overridden(case: Mapping[str, Any], values: Mapping[str, Any]) -> dict[str, Any]:
-    return {key: value for key, value in case.items() if key not in values}
-
-
 def _name_still_fits(name: str, cases: Cases, values: Mapping[str, Any]) -> bool:
     """Return whether a case's name still describes it after the overrides."""
     if _changed_implied_keys(name, cases, values):
@@ -68,7 +65,7 @@ def _name_from_settings(name: str, cases: Cases, values: Mapping[str, Any]) -> s
     """
     described = _described_keys(name, cases)
     similar_cases = [case for case in cases.values() if all(key in case for key in described)]
-    distinguishing = _differing_keys(_without_overridden(cases[name], values), similar_cases)
+    distinguishing = _differing_keys(without_keys(values, cases[name]), similar_cases)
     keys = dict.fromkeys([*described, *_changed_implied_keys(name, cases, values), *distinguishing])
     settings = {**cases[name], **values}
     return ", ".join(f"{key} = {_format_values(settings[key])}" for key in keys if key in settings)

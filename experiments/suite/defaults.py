@@ -27,3 +27,8 @@ def default_settings(*names: str, revision: int = REVISION) -> Mapping[str, Any]
         settings = asdict(config) | implied(chosen) | {"planned": " ".join(WINDOWS)}
         config = msgspec.convert(settings, RunConfig)
     return asdict(config)
+
+
+def defaults_ever(key: str) -> set[Any]:
+    """Return a setting's default in each revision, since one table may hold runs of several."""
+    return {default_settings(revision=number)[key] for number in range(REVISION + 1)}

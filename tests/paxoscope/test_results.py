@@ -67,7 +67,7 @@ def test_the_report_is_written_to_the_folder(results: Results) -> None:
 def test_without_valid_runs_there_is_nothing_to_show(tmp_path: Path) -> None:
     runs = failed(runs_of(("jpaxos",), clients=(10,), repeats=1), 0, outcome="Ray died")
     results = Results(tmp_path, runs)
-    assert str(results).startswith("No run is valid, so there is nothing to compare.\n")
+    assert str(results).count("Ray died") == 1
     assert results.points.empty
     for describe in (results.figure, results.methods, results.latex_table):
         with pytest.raises(ValueError, match="no run is valid, so there is nothing to"):

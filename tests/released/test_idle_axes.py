@@ -46,3 +46,15 @@ def test_the_answer_names_what_was_meant_and_no_tie(tmp_path):
     assert " batch_bytes_max" in results.findings.sentence
     assert {*results.table()["vs_first_direction"]} == {""}
     assert TIE not in str(results)
+
+
+def test_an_idle_axis_does_not_hide_the_answer_about_another(tmp_path):
+    runs = sweep_of(
+        lambda network_delay_ms, **_: {"throughput_rps": 1000 / network_delay_ms},
+        protocol=["jpaxos"],
+        ack_delay_ms=[0, 5],
+        network_delay_ms=[5, 20],
+    )
+    sentence = paxoscope.Results(tmp_path, without_noise(runs)).findings.sentence
+    assert "0.25" in sentence
+    assert "ack_delay_ms" in sentence

@@ -49,7 +49,7 @@ _GAP_PIXELS = 16 + HEAD_PIXELS
 _LEGEND_PIXELS = 30
 
 
-def _has_any_fault(points: pd.DataFrame) -> bool:
+def has_any_fault(points: pd.DataFrame) -> bool:
     """Return whether there are faults."""
     return bool(points["faults"].any())
 
@@ -61,7 +61,7 @@ def _has_any_fault(points: pd.DataFrame) -> bool:
     "no client gets a reply. Hover over a triangle for details.",
     caption=f"Throughput and latency over time, in {1000 * BIN_S:g} ms bins. {{faults}} Vertical "
     f"lines mark events. {{worst_runs}}",
-    applies_to=_has_any_fault,
+    applies_to=has_any_fault,
 )
 def runs_with_faults(
     runs: pd.DataFrame,

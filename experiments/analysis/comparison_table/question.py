@@ -6,6 +6,7 @@ from typing import NamedTuple, Self
 import pandas as pd
 
 from experiments.analysis.comparison_table.dimensions import Dimension, find_dimensions
+from experiments.analysis.comparison_table.unaffected import unaffected
 from experiments.analysis.variation import PROTOCOL, swept_settings, usual_load
 from experiments.errors import InputError
 from experiments.schema import suite_order
@@ -61,6 +62,9 @@ class Question(NamedTuple):
             raise InputError(f"subject {subject!r}: {advice}")
         if measure and measure not in MAIN_MEASURES:
             raise InputError(f"measure {measure!r}: {one_of(measure, MAIN_MEASURES)}")
+        if len(subjects) > 1 and not subject:  # An axis without effect would hide the answer.
+            idle = [e.key for e in unaffected(with_variants(points), dimensions) if e.are_all]
+            subjects.sort(key=lambda key: key in idle)
         usual_subject = named.subject if named.subject in subjects else next(iter(subjects), "")
         usual_measure = named.measure if named.measure in MAIN_MEASURES else _usual_measure(points)
         return question._replace(subject=subject or usual_subject, measure=measure or usual_measure)

@@ -136,7 +136,7 @@ class ComparisonTable:
     @cached_property
     def unaffected(self) -> Sequence[Unaffected]:
         """The varied settings that do not affect every protocol."""
-        return list(unaffected(self.points, self.question))
+        return list(unaffected(self.points, self.question.dimensions))
 
     @property
     def has_idle_subject(self) -> bool:

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import pandas as pd
 
-from experiments.analysis.comparison_table.question import Question
+from experiments.analysis.comparison_table.dimensions import Dimension
 from experiments.analysis.variation import PROTOCOL, UMBRELLAS, Variation
 from experiments.schema.peak_roles import as_asked
 from experiments.schema.points import varying_settings
@@ -30,10 +30,10 @@ class Unaffected(NamedTuple):
     """Whether these are all protocols of the sweep."""
 
 
-def unaffected(points: pd.DataFrame, question: Question) -> Iterator[Unaffected]:
+def unaffected(points: pd.DataFrame, dimensions: Sequence[Dimension]) -> Iterator[Unaffected]:
     """Yield each dimension of a sweep that leaves some protocols alone. `points` have variants."""
     by_protocol = dict(list(points.groupby(PROTOCOL, sort=False)))
-    for dimension in question.dimensions:
+    for dimension in dimensions:
         keys = dimension.keys
         if dimension.key in UMBRELLAS:
             variation = Variation(as_asked(points))

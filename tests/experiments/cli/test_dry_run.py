@@ -22,7 +22,8 @@ SMALL += ["request_bytes=8000"]
 
 
 def printed(capsys: pytest.CaptureFixture[str], out: Path, *settings: str) -> list[list[str]]:
-    assert run.dry_run("intro", from_texts(settings), out=out, address=None, parallel=None) == 0
+    options = {"address": None, "parallel": None, "report": True, "dry_run": True}
+    assert run.run("intro", from_texts(settings), out=out, **options) == 0
     return [line.split() for line in capsys.readouterr().out.splitlines() if line.strip()]
 
 
