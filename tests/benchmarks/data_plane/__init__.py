@@ -1,0 +1,1 @@
+"""Benchmarks of the CPU time and memory that moving requests takes."""
