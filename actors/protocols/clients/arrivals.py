@@ -85,9 +85,7 @@ class OpenLoop:
         """Return a free client for each request that has arrived, as long as there are any."""
         self._last_polled_at = now
         while self._arrivals[-1] <= now:
-            self._arrivals = np.concatenate(
-                (self._arrivals, self._sample_arrivals(self._arrivals[-1]))
-            )
+            self._extend_arrivals()
         self._arrived = int(np.searchsorted(self._arrivals, now, "right"))
         count = min(self._arrived, self._free_count)
         since, self._arrivals = self._arrivals[:count], self._arrivals[count:]
@@ -108,6 +106,14 @@ class OpenLoop:
     def queued_since(self) -> Floats:
         """When each of `queued_requests` arrived."""
         return self._arrivals[: self._arrived]
+
+    def _extend_arrivals(self) -> None:
+        """Sample at least an eighth more arrivals, so that a long backlog is rarely copied."""
+        blocks = [self._arrivals]
+        # Blocks have a fixed size, or the rounding of the times would depend on the backlog.
+        for _ in range(1 + len(self._arrivals) // (8 * PREFETCH)):
+            blocks.append(self._sample_arrivals(blocks[-1][-1]))
+        self._arrivals = np.concatenate(blocks)
 
     def _sample_arrivals(self, after: float) -> Floats:
         return after + np.cumsum(self._rng.exponential(self._mean_s, PREFETCH))

@@ -3,7 +3,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from actors.protocols.clients.arrivals import ClosedLoop, OpenLoop
+from actors.protocols.clients.arrivals import PREFETCH, ClosedLoop, OpenLoop
 from actors.protocols.request_batch import U32, U32s
 
 TICK_S = 0.000_05
@@ -125,3 +125,24 @@ def test_clients_that_are_free_again_before_their_turn_all_send_equally_often() 
         if len(sent) > 3:
             loop.release(clients(sent[-4]))
     assert sent == [*range(10, 20)] * 10
+
+
+def test_copies_per_arrival_do_not_grow_with_the_backlog() -> None:
+    loop = open_loop(rate_rps=PREFETCH)
+    loop.start(clients(0), 0.0)
+    copied = 0
+    for now in range(200):
+        before = loop.queued_since
+        loop.take_ready(now)
+        if not np.may_share_memory(before, loop.queued_since):
+            copied += len(before)
+    assert copied < 10 * loop.queued_requests
+
+
+def test_arrival_times_do_not_depend_on_the_backlog() -> None:
+    keeping_up, overloaded = open_loop(rate_rps=PREFETCH), open_loop(rate_rps=PREFETCH)
+    keeping_up.start(np.arange(50 * PREFETCH, dtype=U32), 0.0)
+    overloaded.start(clients(), 0.0)
+    sent = [keeping_up.take_ready(now).since for now in range(41)]
+    overloaded.take_ready(40.0)
+    assert np.array_equal(np.hstack(sent), overloaded.queued_since)
