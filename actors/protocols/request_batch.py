@@ -48,6 +48,11 @@ HEADER = struct.Struct("<II")
 HEADER_BYTES = HEADER.size
 REQUEST_HEADER_BYTES = 8
 """Size of a request's client and sequence."""
+SIZE_BYTES = 4
+"""Size of a request's entry in `sizes`."""
+
+LARGE_BYTES = 32 << 10
+"""From this size on, copying a batch's payloads takes longer than avoiding the copy."""
 
 FRAME_BYTES = 1 << 20
 """Approximate size limit of a frame between clients and hosts."""
@@ -145,9 +150,8 @@ class ByteStringArray:
             return ByteStringArray(stop - start, self.size, None, flat)
         first = int(self.sizes[:start].sum())
         sizes = self.sizes[start:stop]
-        return ByteStringArray(
-            stop - start, VARIABLE_SIZE, sizes, self.buffer[first : first + int(sizes.sum())]
-        )
+        end = None if stop == self.count else first + int(sizes.sum())  # The rest may be long.
+        return ByteStringArray(stop - start, VARIABLE_SIZE, sizes, self.buffer[first:end])
 
     def select(self, rows: Rows) -> "ByteStringArray":
         """Return a copy of the chosen strings, by index or by mask."""
@@ -199,15 +203,19 @@ class RequestBatch:
     @property
     def encoded_bytes(self) -> int:
         """The length of `encode()`."""
-        sizes = 0 if self.payloads.sizes is None else 4 * self.count
+        sizes = 0 if self.payloads.sizes is None else SIZE_BYTES * self.count
         return HEADER_BYTES + REQUEST_HEADER_BYTES * self.count + sizes + len(self.payloads.buffer)
 
     def encode(self) -> bytes:
-        """Return the buffer that this module describes."""
+        """Return the buffer that this module describes. A large decoded batch is not copied."""
         payloads = self.payloads
         header = HEADER.pack(self.count, payloads.size)
         sizes = b"" if payloads.sizes is None else payloads.sizes.data
         columns = (self.clients.tobytes(), self.sequences.tobytes(), sizes, payloads.buffer.data)
+        if len(payloads.buffer) >= LARGE_BYTES and type(source := payloads.buffer.base) is bytes:
+            head = b"".join((header, *columns[:-1]))
+            if len(source) == self.encoded_bytes and source.startswith(head):
+                return source
         return b"".join((header, *columns))
 
     @classmethod
@@ -219,7 +227,9 @@ class RequestBatch:
         count, size = cls.header(buffer)
         has_sizes = size == VARIABLE_SIZE
         # The length that the header implies. With `sizes`, 4 bytes each, it excludes the payloads.
-        fixed_bytes = HEADER_BYTES + count * (REQUEST_HEADER_BYTES + (4 if has_sizes else size))
+        fixed_bytes = HEADER_BYTES + count * (
+            REQUEST_HEADER_BYTES + (SIZE_BYTES if has_sizes else size)
+        )
         if len(buffer) < fixed_bytes or (not has_sizes and len(buffer) != fixed_bytes):
             raise RemoteProtocolError(
                 f"a batch of {count} requests cannot have {len(buffer)} bytes"
@@ -280,7 +290,7 @@ class RequestBatch:
             return cls.decode(buffers[0])
         # The fast path: if all buffers hold one request of the same size, they form a matrix.
         first = buffers[0]
-        if all(len(buffer) == len(first) for buffer in buffers):
+        if len(first) < LARGE_BYTES and all(len(buffer) == len(first) for buffer in buffers):
             head = cls.decode(first)
             if len(head) == 1 and head.payloads.sizes is None:
                 matrix = np.frombuffer(b"".join(buffers), np.uint8).reshape(
@@ -316,6 +326,12 @@ class RequestBatch:
         empty = ByteStringArray(self.count, 0, None, np.empty(0, np.uint8))
         return RequestBatch(self.clients, self.sequences, empty)
 
+    def with_sizes(self) -> "RequestBatch":
+        """Return the same rows, encoded as if their payloads differed in size."""
+        sizes, flat = self.payloads.lengths, self.payloads.buffer
+        payloads = ByteStringArray(self.count, VARIABLE_SIZE, sizes, flat)
+        return RequestBatch(self.clients, self.sequences, payloads)
+
     def encode_ids(self) -> bytes:
         """Return `without_payloads().encode()`. A tracer marks this in place of many frames."""
         return HEADER.pack(self.count, 0) + self.clients.tobytes() + self.sequences.tobytes()
@@ -329,7 +345,7 @@ class RequestBatch:
         if self.count == 1:
             yield self.encode()
             return
-        if rows_max == 1 and self.payloads.sizes is None:
+        if rows_max == 1 and self.payloads.sizes is None and self.payloads.size < LARGE_BYTES:
             yield from self._single_rows()
             return
         rest = self
@@ -352,9 +368,18 @@ class RequestBatch:
 
     @staticmethod
     def concatenate(parts: Sequence["RequestBatch"]) -> "RequestBatch":
-        """Join at least one batch."""
+        """Join at least one batch. Large ones are joined into their encoding, to save a copy."""
         if len(parts) == 1:
             return parts[0]
+        buffers = [part.payloads.buffer for part in parts]
+        if sum(map(len, buffers)) >= LARGE_BYTES:
+            size, *other_sizes = {part.payloads.size for part in parts}
+            size = VARIABLE_SIZE if other_sizes else size
+            numbers = [part.clients for part in parts] + [part.sequences for part in parts]
+            if size == VARIABLE_SIZE:
+                numbers += [part.payloads.lengths for part in parts]
+            head = HEADER.pack(sum(map(len, parts)), size) + np.concatenate(numbers).tobytes()
+            return RequestBatch.decode(b"".join([head, *(each.data for each in buffers)]))
         return RequestBatch(
             np.concatenate([part.clients for part in parts]),
             np.concatenate([part.sequences for part in parts]),
@@ -378,9 +403,9 @@ class RequestBatch:
         if self.payloads.sizes is None:
             rows = capacity // (REQUEST_HEADER_BYTES + self.payloads.size)
         else:
-            ends = np.cumsum(
-                self.payloads.sizes + np.uint32(REQUEST_HEADER_BYTES + 4), dtype=np.int64
-            )
+            row_bytes = REQUEST_HEADER_BYTES + SIZE_BYTES
+            candidates = self.payloads.sizes[: rows_max or bytes_max // row_bytes]
+            ends = np.cumsum(candidates + np.uint32(row_bytes), dtype=np.int64)
             rows = int(np.searchsorted(ends, capacity, "right"))
         return max(1, min(rows, rows_max or rows, self.count))
 

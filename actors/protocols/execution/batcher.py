@@ -4,7 +4,15 @@ A batch leaves when the window has a free slot and the batch is full or has wait
 With a delay of 0, an idle system sends each request at once, and a busy one fills its batches.
 """
 
-from actors.protocols.request_batch import RequestBatch
+from collections import deque
+
+from actors.protocols.request_batch import (
+    HEADER_BYTES,
+    REQUEST_HEADER_BYTES,
+    SIZE_BYTES,
+    VARIABLE_SIZE,
+    RequestBatch,
+)
 
 
 class Batcher:
@@ -19,7 +27,10 @@ class Batcher:
         self._bytes_max = bytes_max
         self._requests_max = requests_max
         self._delay_s = delay_s
-        self._waiting: list[RequestBatch] = []
+        self._waiting: deque[RequestBatch] = deque()
+        self._size = 0
+        """The size of all payloads since the queue was last empty, or `VARIABLE_SIZE`."""
+        self._payload_bytes = 0
         self._bytes = 0
         self._oldest_at = 0.0
         self.queued_requests = 0
@@ -34,6 +45,10 @@ class Batcher:
             return
         if not self.queued_requests:
             self._oldest_at = now
+            self._size = requests.payloads.size
+        elif requests.payloads.size != self._size:
+            self._size = VARIABLE_SIZE
+        self._payload_bytes += len(requests.payloads.buffer)
         self._waiting.append(requests)
         self.queued_requests += requests.count
         self._bytes += requests.encoded_bytes
@@ -55,15 +70,35 @@ class Batcher:
 
     def take(self) -> RequestBatch:
         """Return the next batch. Requires a queued request."""
-        waiting = RequestBatch.concatenate(self._waiting)
-        batch, rest = waiting.split(waiting.count_fitting(self._bytes_max, self._requests_max))
-        self._waiting = [rest] if rest.count else []
-        self._bytes = rest.encoded_bytes if rest.count else 0
-        self.queued_requests = rest.count
+        batch = RequestBatch.concatenate(self._take_parts())
+        self.queued_requests = rows = self.queued_requests - batch.count
+        self._payload_bytes -= len(batch.payloads.buffer)
+        row_bytes = REQUEST_HEADER_BYTES + (SIZE_BYTES if self._size == VARIABLE_SIZE else 0)
+        self._bytes = HEADER_BYTES + rows * row_bytes + self._payload_bytes if rows else 0
         self._batches_sent += 1
         self._taken_requests += batch.count
         self._taken_bytes += batch.encoded_bytes
         return batch
+
+    def _take_parts(self) -> list[RequestBatch]:
+        """Remove the requests of the next batch, without touching those behind them."""
+        parts: list[RequestBatch] = []
+        room_bytes, room_rows = self._bytes_max, self._requests_max or self.queued_requests
+        while room_rows and self._waiting:
+            first = self._waiting[0]
+            if first.payloads.size != self._size:
+                first = first.with_sizes()
+            part, rest = first.split(first.count_fitting(room_bytes, room_rows))
+            if parts and part.encoded_bytes > room_bytes:
+                break
+            parts.append(part)
+            if rest.count:
+                self._waiting[0] = rest
+                break
+            self._waiting.popleft()
+            room_bytes -= part.encoded_bytes - HEADER_BYTES
+            room_rows -= part.count
+        return parts
 
     def counts(self) -> dict[str, float]:
         """Return the numbers of batches, of their requests and of their encoded bytes."""
@@ -76,5 +111,4 @@ class Batcher:
     def clear(self) -> None:
         """Drop all queued requests."""
         self._waiting.clear()
-        self.queued_requests = 0
-        self._bytes = 0
+        self.queued_requests = self._payload_bytes = self._bytes = 0

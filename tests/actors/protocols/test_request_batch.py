@@ -7,6 +7,7 @@ from hypothesis import strategies as st
 
 from actors.protocols.request_batch import (
     HEADER_BYTES,
+    LARGE_BYTES,
     REQUEST_HEADER_BYTES,
     U32,
     VARIABLE_SIZE,
@@ -293,3 +294,14 @@ def test_the_mask_grows_with_the_number_of_rows() -> None:
 def test_prefixes_are_padded_with_zeros(values: list[bytes], size: int) -> None:
     prefixes = ByteStringArray.from_bytes_list(values).prefixes(size)
     assert [row.tobytes() for row in prefixes] == [v[:size].ljust(size, b"\0") for v in values]
+
+
+def test_a_large_decoded_batch_encodes_as_its_source_unless_it_differs() -> None:
+    numbers = np.array([1, 2], U32)
+    payloads = ByteStringArray.from_bytes_list([b"a" * LARGE_BYTES, b"b" * LARGE_BYTES])
+    source = RequestBatch(numbers, numbers, payloads).encode()
+    decoded = RequestBatch.decode(source)
+    assert decoded.encode() is source
+    assert RequestBatch.decode(decoded.slice(1, 2).encode()).only == (2, 2)
+    decoded.sequences = numbers + 1
+    assert decoded.encode() == RequestBatch(numbers, numbers + 1, payloads).encode()

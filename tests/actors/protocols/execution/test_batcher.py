@@ -1,10 +1,18 @@
 """The batcher keeps the order, and respects its limits and its delay."""
 
+import tracemalloc
+
+import numpy as np
 from hypothesis import given
 from hypothesis import strategies as st
 
 from actors.protocols.execution.batcher import Batcher
-from actors.protocols.request_batch import HEADER_BYTES, REQUEST_HEADER_BYTES
+from actors.protocols.request_batch import (
+    HEADER_BYTES,
+    REQUEST_HEADER_BYTES,
+    ByteStringArray,
+    RequestBatch,
+)
 from tests.actors.protocols.manual_network import columns, rows
 
 CELL = b"12345678"
@@ -107,3 +115,42 @@ def test_an_empty_batcher_is_never_due() -> None:
     assert batcher.queued_requests == 0
     batcher.add(columns(*new_rows(5, 1)), 2.0)
     assert take_all(batcher) == [new_rows(5, 1)]
+
+
+def test_taking_a_batch_does_not_copy_the_backlog() -> None:
+    batcher = Batcher(65_507, 0.0)
+    arrival = columns(*new_rows(0, 50, bytes(1000)))
+    for _ in range(200):
+        batcher.add(arrival, 0.0)
+    tracemalloc.start()
+    encoded = batcher.take().encode()
+    _, peak_bytes = tracemalloc.get_traced_memory()
+    tracemalloc.stop()
+    assert peak_bytes < 1.5 * len(encoded)
+
+
+@given(
+    st.lists(st.lists(st.sampled_from([3, 3, 3, 9]), max_size=5), max_size=20),
+    st.integers(1, 100),
+    st.integers(0, 4),
+    st.sampled_from([1, 5000]),
+)
+def test_a_batch_is_encoded_like_the_start_of_the_joined_queue(steps, bytes_max, rows_max, scale):
+    """Modelled links charge for these bytes. A step without sizes takes a batch."""
+    bytes_max *= scale
+    batcher, queue = Batcher(bytes_max, 1.0, rows_max), []
+    for number, sizes in enumerate(steps):
+        if sizes:
+            queue.append(columns(*[(number, 1, bytes([number]) * size * scale) for size in sizes]))
+            batcher.add(queue[-1], 0.0)
+        elif queue:
+            joined = RequestBatch(
+                np.concatenate([each.clients for each in queue]),
+                np.concatenate([each.sequences for each in queue]),
+                ByteStringArray.concatenate([each.payloads for each in queue]),
+            )
+            batch, rest = joined.split(joined.count_fitting(bytes_max, rows_max))
+            assert batcher.take().encode() == batch.encode()
+            queue = [rest] if rest.count else []
+        is_full = sum(each.encoded_bytes for each in queue) >= bytes_max
+        assert batcher.is_due(0.0) == (is_full or 0 < rows_max <= sum(map(len, queue)))
