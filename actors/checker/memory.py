@@ -24,7 +24,7 @@ from actors.protocols.types import NodeId
 COLLECTION_MAX = 20
 """The most entries that a collection of a node needs in a test case without crashes."""
 
-_FIXED = {"_undigested", "_handlers"}
+_FIXED = {"_handlers"}
 """The attributes that the search always skips, because no setting or fault affects their size."""
 
 _LIMITED = _FIXED | {"_entries", "_executed_payloads"}

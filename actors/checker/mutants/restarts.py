@@ -10,7 +10,8 @@ from typing import Any
 from msgspec.structs import replace
 
 from actors.checker.mutant import BOTH, MENCIUS, RAFT, SPAXOS, mutant
-from actors.protocols.execution.executor import ExecutionDigests, Executor
+from actors.protocols.execution.digests import ExecutionDigests
+from actors.protocols.execution.executor import Executor
 from actors.protocols.log.catch_up import CatchUp
 from actors.protocols.log.durable_state import (
     AcceptNoOpsRecord,

@@ -8,14 +8,13 @@ A rolling digest covers all executed batches and replies, so that replicas can b
 `execution_count` is counted separately, to check the deduplication.
 """
 
-import hashlib
 import zlib
-from collections import deque
 from typing import cast
 
 import msgspec
 import numpy as np
 
+from actors.protocols.execution.digests import DIGEST_BYTES, Digest, ExecutionDigests
 from actors.protocols.execution.service import ReadableService, Service, has_canonical_snapshots
 from actors.protocols.request_batch import (
     U32,
@@ -28,21 +27,7 @@ from actors.protocols.request_batch import (
 )
 from actors.protocols.types import RemoteProtocolError
 
-DIGEST_BYTES = 20
-DIGESTS_KEPT = 8192
-"""For how many of the latest batches a replica keeps the digests."""
-UNDIGESTED_BYTES_MAX = 16 << 10
-"""How many bytes of executed batches may wait to be digested together."""
-BATCH_BYTES_MIN = 512
-"""Added to the size of each waiting batch, so that even tiny ones are digested after a few."""
-DIGEST_STRIDE = 1024
 REPLY_BYTES_INLINE = 16
-
-Digest = tuple[bytes, int]
-"""Rolling SHA-1 of the executed batches, and rolling CRC-32 of their replies.
-
-Replicas trust each other, so these detect errors, not attacks.
-"""
 
 
 class Executor:
@@ -245,56 +230,3 @@ class ReplyCache:
     def _find(self, client: int) -> bytes:
         size = int(self._sizes[client])
         return self._long[client] if size == VARIABLE_SIZE else self._short[client, :size].tobytes()
-
-
-class ExecutionDigests:
-    """The digests after the latest batches, and after every `DIGEST_STRIDE`th batch.
-
-    The first `batches` batches have the digest `digest`. Up to 32 small batches are digested
-    together, which is faster because the code and data of the digests stay in the CPU's caches.
-    """
-
-    def __init__(self, batches: int = 0, digest: Digest = (bytes(DIGEST_BYTES), 0)) -> None:
-        self._batches = batches
-        self._last = digest
-        self._undigested: list[tuple[bytes, ByteStringArray]] = []
-        self._undigested_bytes = 0
-        self._recent: deque[Digest] = deque([digest], maxlen=DIGESTS_KEPT)
-        self._sparse: dict[int, Digest] = {batches: digest}
-
-    def append(self, batch: bytes, replies: ByteStringArray) -> None:
-        """Append an executed batch and its replies."""
-        self._undigested.append((batch, replies))
-        self._undigested_bytes += BATCH_BYTES_MIN + len(batch) + len(replies.buffer)
-        if self._undigested_bytes > UNDIGESTED_BYTES_MAX:
-            self._digest()
-
-    def _digest(self) -> None:
-        for batch, replies in self._undigested:
-            of_batches, of_replies = self._last
-            digest = hashlib.sha1(of_batches, usedforsecurity=False)
-            digest.update(batch)
-            # Includes the size, because empty replies would not change the CRC.
-            start = 31 * of_replies + replies.size
-            of_replies = zlib.crc32(replies.buffer, start)  # type: ignore[arg-type] # `.data` takes longer.
-            if replies.sizes is not None:
-                of_replies = zlib.crc32(replies.sizes.data, of_replies)
-            self._last = (digest.digest(), of_replies)
-            self._batches += 1
-            self._recent.append(self._last)
-            if self._batches % DIGEST_STRIDE == 0:
-                self._sparse[self._batches] = self._last
-        self._undigested.clear()
-        self._undigested_bytes = 0
-
-    @property
-    def last(self) -> Digest:
-        """The digest of all batches."""
-        self._digest()
-        return self._last
-
-    def by_batch_count(self) -> dict[int, Digest]:
-        """Return the stored digests, by the number of batches that they cover."""
-        self._digest()
-        first = self._batches - len(self._recent) + 1
-        return self._sparse | dict(enumerate(self._recent, first))

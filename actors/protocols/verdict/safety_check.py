@@ -13,7 +13,8 @@ from operator import itemgetter
 import numpy as np
 from numpy.typing import NDArray
 
-from actors.protocols.execution.executor import Digest, Executor
+from actors.protocols.execution.digests import Digest
+from actors.protocols.execution.executor import Executor
 from actors.protocols.types import ReplicaId
 
 OK = "ok"

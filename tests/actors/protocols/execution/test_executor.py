@@ -1,20 +1,17 @@
 """The executor executes each request once and stores its reply."""
 
-import weakref
 from collections.abc import Sequence
 from unittest.mock import ANY
 
 import msgspec
+import numpy as np
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from actors.protocols.execution.digests import DIGEST_STRIDE, DIGESTS_KEPT, ExecutionDigests
 from actors.protocols.execution.executor import (
-    DIGEST_STRIDE,
-    DIGESTS_KEPT,
     REPLY_BYTES_INLINE,
-    UNDIGESTED_BYTES_MAX,
-    ExecutionDigests,
     Executor,
 )
 from actors.protocols.request_batch import ByteStringArray, RequestBatch
@@ -269,11 +266,15 @@ def test_invalid_snapshots_are_rejected(garbage: bytes) -> None:
         executor().restore(garbage)
 
 
-def test_large_replies_are_not_kept_for_their_digest() -> None:
-    """Otherwise reading large values would fill the memory of a replica."""
-    large = ByteStringArray.from_bytes_list([bytes(UNDIGESTED_BYTES_MAX)])
-    buffer = weakref.ref(large.buffer)
-    digests = ExecutionDigests()
-    digests.append(b"batch", large)
-    del large
-    assert buffer() is None
+def test_a_service_may_reuse_its_reply_matrix() -> None:
+    reply, digests = np.zeros((1, 1), np.uint8), ExecutionDigests()
+    for _ in range(2):
+        reply += 1
+        digests.append(b"x", ByteStringArray.from_matrix(reply))
+    assert digests.last == digests_of([(b"x", [b"\1"]), (b"x", [b"\2"])]).last
+
+
+@given(st.integers(0, 99_999))
+def test_every_byte_of_a_large_batch_changes_its_digest(position: int) -> None:
+    changed = bytes(position) + b"\1" + bytes(99_999 - position)
+    assert digests_of([(changed, [])]).last != digests_of([(bytes(100_000), [])]).last

@@ -9,7 +9,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from actors.protocols.execution.executor import DIGESTS_KEPT, Executor
+from actors.protocols.execution.digests import DIGESTS_KEPT
+from actors.protocols.execution.executor import Executor
 from actors.protocols.request_batch import U32, ByteStringArray, LastOccurrence
 from actors.protocols.verdict.safety_check import OK, ExecutionSummary, check_safety
 from actors.services.kv import KvService
