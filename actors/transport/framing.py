@@ -6,6 +6,8 @@ The body is a msgpack array of messages. Nothing here does I/O.
 import struct
 from collections.abc import Iterator, Sequence
 
+import msgspec
+
 from actors.protocols.types import LocalProtocolError, RemoteProtocolError
 
 LENGTH = struct.Struct("<I")
@@ -82,24 +84,36 @@ class FrameReader:
         return length
 
 
-def frames(encoded: Sequence[bytes], frame_bytes_max: int, *, apart: bool = False) -> list[bytes]:
+class Frames(msgspec.Struct, gc=False):
+    """Consecutive frames, which share their messages with the frames of other receivers."""
+
+    count: int
+    size_bytes: int
+    chunks: list[bytes]
+    """The head of each frame, followed by its messages. None is empty."""
+
+
+def frames(encoded: Sequence[bytes], frame_bytes_max: int, *, apart: bool = False) -> Frames:
     """Pack encoded messages into as few frames as possible, or with `apart` into one each.
 
     Raise LocalProtocolError if a message is too large for a frame.
     """
     if len(encoded) == 1:
-        return [_frame_of_messages(encoded, len(encoded[0]), frame_bytes_max)]
+        size = len(encoded[0])
+        return Frames(1, FRAME_BYTES_MIN + size, [_head(1, size, frame_bytes_max), encoded[0]])
     capacity = 0 if apart else min(FULL_FRAME_BYTES, frame_bytes_max) - ARRAY_HEAD_BYTES_MAX
-    packed: list[bytes] = []
+    chunks: list[bytes] = []
     first, size = 0, 0
     for index, message in enumerate(encoded):
         if index > first and size + len(message) > capacity:
-            packed.append(_frame_of_messages(encoded[first:index], size, frame_bytes_max))
+            chunks.append(_head(index - first, size, frame_bytes_max))
+            chunks += encoded[first:index]
             first, size = index, 0
         size += len(message)
     if encoded:
-        packed.append(_frame_of_messages(encoded[first:], size, frame_bytes_max))
-    return packed
+        chunks.append(_head(len(encoded) - first, size, frame_bytes_max))
+        chunks += encoded[first:]
+    return Frames(len(chunks) - len(encoded), sum(map(len, chunks)), chunks)
 
 
 def frame(body: bytes) -> bytes:
@@ -107,15 +121,13 @@ def frame(body: bytes) -> bytes:
     return LENGTH.pack(len(body)) + body
 
 
-def _frame_of_messages(
-    messages: Sequence[bytes], messages_bytes: int, frame_bytes_max: int
-) -> bytes:
-    count = len(messages)
+def _head(count: int, messages_bytes: int, frame_bytes_max: int) -> bytes:
+    """Return what precedes the `count` messages of a frame."""
     array_head = _SHORT_HEADS[count] if count < len(_SHORT_HEADS) else _long_head(count)
     body_bytes = len(array_head) + messages_bytes
     if body_bytes > frame_bytes_max:
         raise LocalProtocolError(f"message of {body_bytes} bytes, {frame_bytes_max} allowed")
-    return b"".join([LENGTH.pack(body_bytes), array_head, *messages])
+    return LENGTH.pack(body_bytes) + array_head
 
 
 _SHORT_HEADS = [bytes((0x90 | count,)) for count in range(16)]

@@ -4,7 +4,8 @@
 2. Messages may be lost: when a connection breaks, while there is none, and when the queue for a
    slow peer is full. A transport never sends a message again, so none is duplicated.
 3. Sending never blocks. Messages that do not fit into the queue are dropped and counted.
-4. A message is encoded once for all its receivers. Messages to one peer share frames.
+4. A message is encoded once for all its receivers, whose queues share those immutable bytes.
+   Messages to one peer share frames.
 5. One side of each pair dials. A new connection replaces the old one: the peer has restarted, or
    has noticed earlier that the old connection was broken.
 6. A peer that sends malformed data is disconnected, logged and counted. Others are not affected.
@@ -40,7 +41,7 @@ from actors.protocols.types import NodeId, RemoteProtocolError, format_error, is
 from actors.transport import handshake, ports
 from actors.transport.clock import Clock, DelayQueue
 from actors.transport.codec import FrameDecoder
-from actors.transport.framing import LENGTH, FrameReader, frame, frames
+from actors.transport.framing import LENGTH, FrameReader, Frames, frame, frames
 from actors.transport.link_noise import RETRANSMIT_S, LinkNoise
 
 REDIAL_DELAY_S_MIN = 0.05
@@ -51,6 +52,15 @@ BACKLOG = 4096
 
 BACKLOG_FULL_DELAY_S = 0.01
 """How soon a peer tries again to connect if too many others wait."""
+
+VECTORED_CHUNK_BYTES = 4096
+"""From this mean size on, a vectored write is cheaper than joining its chunks."""
+
+UNIX_BUFFER_BYTES = 2 << 20
+"""Unlike TCP's, a Unix socket's buffer does not grow, so a large frame would take many wake-ups.
+
+Linux lowers this to net.core.wmem_max, and then doubles it, which gives TCP's usual maximum.
+"""
 
 DROP = math.inf
 """The delay of a link that drops all messages."""
@@ -252,15 +262,15 @@ class Transport:
         """Return whether a peer is connected, by a link that is not cut."""
         return peer in self._connected and self._delays_ms.get(peer) != DROP
 
-    def _write_or_drop(self, to: NodeId, packed: list[bytes]) -> bool:
+    def _write_or_drop(self, to: NodeId, packed: Frames) -> bool:
         connection = self._connected.get(to)
         if connection is None or connection.queued_bytes > self.queue_bytes_max:
-            self.counted["frames_dropped"] += len(packed)
+            self.counted["frames_dropped"] += packed.count
             return False
         connection.write(packed)
         return True
 
-    def _send_delayed(self, to: NodeId, packed: list[bytes], messages: int) -> bool:
+    def _send_delayed(self, to: NodeId, packed: Frames, messages: int) -> bool:
         """Send frames on a link that delays or drops them; return false if they were dropped."""
         queue = self._delayed[to]
         if self._delays_ms[to] == DROP or queue.bytes > self.queue_bytes_max:
@@ -269,10 +279,10 @@ class Transport:
         self._after_link_delay(to, partial(self._write_after_delay, to, packed))
         return True
 
-    def _write_after_delay(self, to: NodeId, packed: list[bytes], delay_s: float) -> None:
+    def _write_after_delay(self, to: NodeId, packed: Frames, delay_s: float) -> None:
         queue = self._delayed[to]
         write = partial(self._write_or_drop, to, packed)
-        queue.put(queue.clock.now() + delay_s, sum(map(len, packed)), write)
+        queue.put(queue.clock.now() + delay_s, packed.size_bytes, write)
 
     def _after_link_delay(self, peer: NodeId, act: Callable[[float], object]) -> None:
         """Call `act` with the delay of the link with a peer, as soon as it is known."""
@@ -449,6 +459,7 @@ class _Connection(asyncio.BufferedProtocol):
 
     _transport: asyncio.Transport
     _deadline: asyncio.TimerHandle
+    _is_unix: bool
 
     def __init__(
         self, owner: Transport, side: handshake.Side, dialled: NodeId | None = None
@@ -469,11 +480,13 @@ class _Connection(asyncio.BufferedProtocol):
     def queued_bytes(self) -> int:
         return self._transport.get_write_buffer_size()
 
-    def write(self, packed: list[bytes]) -> None:
-        joined = b"".join(packed)  # uvloop makes a system call for each write.
-        self._transport.write(joined)
-        self.traffic.frames_out += len(packed)
-        self.traffic.bytes_out += len(joined)
+    def write(self, packed: Frames) -> None:
+        if packed.size_bytes < VECTORED_CHUNK_BYTES * len(packed.chunks):
+            self._transport.write(b"".join(packed.chunks))
+        else:
+            self._transport.writelines(packed.chunks)
+        self.traffic.frames_out += packed.count
+        self.traffic.bytes_out += packed.size_bytes
 
     def pause(self, on: bool) -> None:
         if on:
@@ -492,6 +505,10 @@ class _Connection(asyncio.BufferedProtocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast(asyncio.Transport, transport)
+        stream = transport.get_extra_info("socket")
+        self._is_unix = getattr(stream, "family", None) == socket.AF_UNIX
+        if self._is_unix:
+            stream.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, UNIX_BUFFER_BYTES)
         self._deadline = asyncio.get_running_loop().call_later(
             self._owner.handshake_timeout_s, self._reject, "no handshake in time"
         )
@@ -535,8 +552,7 @@ class _Connection(asyncio.BufferedProtocol):
             self._transport.write(frame(last_frame))
         self._deadline.cancel()
         self._reader.frame_bytes_max = self._owner.frame_bytes_max
-        family = getattr(self._transport.get_extra_info("socket"), "family", None)
-        if family == socket.AF_UNIX:
+        if self._is_unix:
             self._owner.counted["unix_connections"] += 1
         self._owner.on_authenticated(self, peer)
 

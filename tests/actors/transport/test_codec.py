@@ -14,7 +14,7 @@ DECODER = FrameDecoder(OWN_MESSAGES)
 
 
 def body_of(encoded: list[bytes]) -> bytes:
-    [frame] = frames(encoded, FRAME_BYTES_MAX)
+    frame = b"".join(frames(encoded, FRAME_BYTES_MAX).chunks)
     return frame[4:]
 
 

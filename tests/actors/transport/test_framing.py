@@ -84,16 +84,18 @@ def test_a_raised_limit_applies_to_bytes_that_were_read_before() -> None:
 @given(st.lists(st.binary(min_size=1, max_size=500), max_size=30))
 def test_packing_keeps_the_order_of_bytes_and_the_size_limit(encoded: list[bytes]):
     reader = FrameReader(LIMIT)
-    bodies = [body for each in frames(encoded, LIMIT) for body in feed(reader, each)]
+    packed = frames(encoded, LIMIT)
+    bodies = [body for each in packed.chunks for body in feed(reader, each)]
+    assert (packed.count, packed.size_bytes) == (len(bodies), sum(map(len, packed.chunks)))
     payloads = [body[1 if body[0] < 0xDC else 3 :] for body in bodies]
     assert b"".join(payloads) == b"".join(encoded)
 
 
 def test_no_messages_make_no_frame() -> None:
-    assert frames([], LIMIT) == []
+    assert frames([], LIMIT).chunks == []
 
 
 def test_a_message_too_large_for_a_frame_is_a_local_protocol_error() -> None:
-    assert len(frames([bytes(LIMIT - 1)], LIMIT)) == 1
+    assert frames([bytes(LIMIT - 1)], LIMIT).count == 1
     with pytest.raises(LocalProtocolError):
         frames([bytes(LIMIT)], LIMIT)

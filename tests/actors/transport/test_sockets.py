@@ -162,7 +162,7 @@ def test_a_broadcast_sends_the_same_bytes_to_all_peers(on_loop) -> None:
             encoded = [encode(Decide(3, 14)), encode(CHUNK)]
             for peer in (B, C):
                 assert a.transport.send(peer, encoded)
-            [packed] = frames(encoded, 1 << 20)
+            packed = b"".join(frames(encoded, 1 << 20).chunks)
             assert [await raw.body() for raw in raws] == [packed[4:]] * 2
             for raw in raws:
                 raw.close()
@@ -186,8 +186,8 @@ def test_both_sides_count_the_same_traffic_and_separate_that_within_a_host(on_lo
                 assert coordinator.count(f"network_{what}_out") == 0
             assert replica.count("local_frames_in") == replica.count("local_frames_out") == 1
             assert replica.count("network_frames_in") == 2
-            [packed] = frames([encode(CHUNK)], 1 << 20)
-            assert replica.count("network_bytes_in") > len(packed)
+            packed = frames([encode(CHUNK)], 1 << 20)
+            assert replica.count("network_bytes_in") > packed.size_bytes
 
     on_loop(test)
 
@@ -567,5 +567,28 @@ def test_throttling_stops_reading_only_from_client_actors_and_loses_nothing(
             a.transport.throttle(False)
             await a.recorder.until(lambda: len(a.recorder.messages(CLIENT_ACTOR)) == len(sent))
             assert a.recorder.messages(CLIENT_ACTOR) == sent
+
+    on_loop(test)
+
+
+@pytest.mark.parametrize("transport", ["sockets", "tcp"])
+def test_a_stalled_peer_gets_the_bytes_that_the_others_got(on_loop, transport) -> None:
+    """Its queue outlives many later writes, and each received message many later reads."""
+    sent = [Requests(bytes([number]) * 200_000) for number in range(100)]
+
+    async def test() -> None:
+        a, quick, stalled = (Peer(me, transport=transport) for me in (CLIENT_ACTOR, B, C))
+        async with closing(a, quick, stalled):
+            await a.dial(await quick.listen(), await stalled.listen())
+            stalled.transport.throttle(True)
+            for encoded in map(encode, sent):
+                assert all(a.transport.send(peer, [encoded]) for peer in (B, C))
+            await quick.recorder.until(lambda: len(quick.recorder.messages(a.me)) == len(sent))
+            assert a.transport.queued_bytes() > 0
+            stalled.transport.throttle(False)
+            await stalled.recorder.until(lambda: len(stalled.recorder.messages(a.me)) == len(sent))
+            for peer in (quick, stalled):
+                assert peer.recorder.messages(a.me) == sent
+                assert {type(each.requests) for each in peer.recorder.messages(a.me)} == {bytes}
 
     on_loop(test)

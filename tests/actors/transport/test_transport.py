@@ -10,7 +10,7 @@ import pytest
 
 from actors.protocols.config import Config
 from actors.protocols.types import NodeId
-from actors.transport.framing import frames
+from actors.transport.framing import Frames, frames
 from actors.transport.link_noise import LinkNoise
 from actors.transport.transport import (
     DROP,
@@ -91,10 +91,10 @@ class Connection:
 
     def __init__(self) -> None:
         self.traffic = Traffic()
-        self.written: list[bytes] = []
+        self.written: list[Frames] = []
 
-    def write(self, packed: list[bytes]) -> None:
-        self.written += packed
+    def write(self, packed: Frames) -> None:
+        self.written.append(packed)
 
     def pause(self, on: bool) -> None: ...
 
@@ -124,13 +124,13 @@ class Links:
     def set_delays(self, delays_ms: dict[NodeId, float]) -> None:
         self.transport.set_delays(delays_ms, self.clock)
 
-    def sent(self, to: NodeId) -> list[bytes]:
+    def sent(self, to: NodeId) -> list[Frames]:
         return self.connections[to].written
 
 
-def packed(*frames_of: list[bytes]) -> list[bytes]:
+def packed(*frames_of: list[bytes]) -> list[Frames]:
     """Return the frames of each list of messages."""
-    return [frame for encoded in frames_of for frame in frames(encoded, 1000)]
+    return [frames(encoded, 1000) for encoded in frames_of]
 
 
 def test_messages_on_a_cut_link_are_dropped_and_counted() -> None:

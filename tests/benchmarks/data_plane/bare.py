@@ -13,6 +13,8 @@ import socket
 import time
 from collections import Counter
 
+from actors.transport.transport import UNIX_BUFFER_BYTES
+
 REPLICAS = [("leader", 0), ("followers", 1), ("followers", 2)]
 COORDINATORS = [("coordinators", host) for host in range(3)]
 CLIENTS = ("clients", 0)
@@ -58,7 +60,9 @@ def cpu_ns_per_byte(protocol, transport, chunks=1500):
 
 def _connected_pair(transport):
     if transport == "sockets":
-        return socket.socketpair()
+        ends = socket.socketpair()
+        ends[0].setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, UNIX_BUFFER_BYTES)
+        return ends
     with socket.create_server(("127.0.0.1", 0)) as server:
         return socket.create_connection(server.getsockname()), server.accept()[0]
 

@@ -120,7 +120,7 @@ def _measure(backend, settings):
 
 
 def _cores_by_role(counters, config):
-    counters = counters.assign(span_s=counters.groupby("actor")["time_s"].diff())
+    counters = counters.copy().assign(span_s=counters.groupby("actor")["time_s"].diff())
     window = counters[(counters["time_s"] - config.warmup_s).between(0, config.duration_s)]
     sums = window.groupby(["role", "host"], dropna=False)[["cpu_s", "span_s"]].sum()
     names = {"client_actor": "clients", "coordinator": "coordinators", "replica": "followers"}
