@@ -14,6 +14,7 @@ import signal
 import struct
 import subprocess
 import sys
+import time
 import weakref
 from collections.abc import Collection, Generator, Iterator, Mapping
 from contextlib import suppress
@@ -28,6 +29,9 @@ DEVICES = Path("/sys")
 """The folder in which Linux describes the hardware."""
 
 _SIBLINGS = "topology/thread_siblings_list"
+
+_THREAD_HEAP_BYTES = 64 << 20
+"""The size of the heaps from which glibc serves threads, such as that of an actor's event loop."""
 
 EQUAL_CAPACITY_SHARE = 0.9
 """Cores of one kind reach at least this share of their best core's top clock rate."""
@@ -282,12 +286,60 @@ def pin_thread(cores: Collection[int]) -> bool:
     return True
 
 
+class TimerFile:
+    """A file that becomes readable at a time of `time.monotonic`. Raises OSError off Linux."""
+
+    _ABSOLUTE = 1  # TFD_TIMER_ABSTIME
+
+    def __init__(self) -> None:
+        import ctypes  # noqa: PLC0415 - browsers lack it.
+
+        # `os` has these functions only from Python 3.13 on. They never block, so keep the GIL.
+        self._libc = ctypes.PyDLL(None)
+        create = getattr(self._libc, "timerfd_create", None)
+        self.descriptor: int = create(time.CLOCK_MONOTONIC, os.O_CLOEXEC) if create else -1
+        if self.descriptor < 0:
+            raise OSError("no timer file is available")
+
+    def set(self, at_s: float | None) -> None:
+        """Make the file unreadable until a time, or for ever."""
+        at_ns = 0 if at_s is None else max(1, math.ceil(at_s * 1e9))
+        once = struct.pack("4l", 0, 0, *divmod(at_ns, 10**9))
+        status = self._libc.timerfd_settime(self.descriptor, self._ABSOLUTE, once, None)
+        assert status == 0, at_s
+
+    def close(self) -> None:
+        """Close the file."""
+        os.close(self.descriptor)
+
+
+def keep_free_memory() -> None:
+    """Make glibc, if this process uses it, reuse freed blocks until `release_free_memory`.
+
+    By default it returns large blocks to the kernel, so each new batch faults its pages in again.
+    """
+    _set_spare_memory(_THREAD_HEAP_BYTES)  # With less, a heap is unmapped whenever it empties.
+
+
 def release_free_memory() -> None:
     """Return the free memory of this process to the system, if it uses glibc."""
     import ctypes  # noqa: PLC0415 - browsers lack it.
 
+    _set_spare_memory(128 << 10)  # The default.
+    bytearray(1 << 20)  # The end of this thread's heap is trimmed only when a large block is freed.
     with suppress(AttributeError):
         ctypes.CDLL(None).malloc_trim(0)
+
+
+def _set_spare_memory(size_bytes: int) -> None:
+    import ctypes  # noqa: PLC0415 - browsers lack it.
+
+    trim_threshold, top_pad, mmap_threshold = -1, -2, -3  # From malloc.h.
+    with suppress(AttributeError):
+        set_option = ctypes.CDLL(None).mallopt
+        set_option(mmap_threshold, _THREAD_HEAP_BYTES // 2)  # The maximum.
+        set_option(trim_threshold, size_bytes)
+        set_option(top_pad, size_bytes)
 
 
 def raise_limit_of_open_files() -> None:

@@ -107,6 +107,7 @@ class RunActor:
         self._clean_up.callback(logging.setLogRecordFactory, logging.getLogRecordFactory())
         configure_logs(self._run_id, self._me)
         operating_system.raise_limit_of_open_files()  # `ray start` inherits its shell's limit.
+        operating_system.keep_free_memory()
         return os.getpid(), await self.listen()
 
     async def listen(self) -> TransportAddress:

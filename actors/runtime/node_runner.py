@@ -12,12 +12,14 @@ from collections import defaultdict
 from collections.abc import Callable, Sequence
 from functools import partial
 
+from actors.protocols.clients.client_pool import ARRIVAL
 from actors.protocols.messages import Message, kind_of
 from actors.protocols.node import ConnectionObserver, Effect, Node, Send, SetTimer, Throttle
 from actors.protocols.types import NodeId, RemoteProtocolError, is_host_local
 from actors.runtime.group_commit import DiskModel, GroupCommit
 from actors.runtime.journal import RecordFile
 from actors.runtime.sampled_runner import SampledRunner
+from actors.transport.alarm import Alarm
 from actors.transport.clock import Clock
 from actors.transport.codec import encode
 from actors.transport.transport import Receiver, Transport
@@ -51,6 +53,7 @@ class NodeRunner(SampledRunner):
             self._group_commit = GroupCommit(journal, self._release, self.fail, disk)
         self._has_started = False
         self._timers: dict[str, asyncio.TimerHandle] = {}
+        self._arrival: Alarm | None = None
 
     # --- Start and end ---
 
@@ -66,6 +69,8 @@ class NodeRunner(SampledRunner):
             self.failed.set_result(None)
         await self.transport.close()
         self._clock.cancel_timers()
+        if self._arrival is not None:
+            self._arrival.close()
         if self._group_commit is not None:
             self._group_commit.close()
 
@@ -162,12 +167,16 @@ class NodeRunner(SampledRunner):
             by_receiver[to].append(encoded)
 
     def _set_timer(self, timer: SetTimer) -> None:
+        if timer.name == ARRIVAL and self.me.role == "client_actor":
+            self._arrival = self._arrival or Alarm(self._clock, partial(self._expire, ARRIVAL))
+            self._arrival.set(timer.at)
+            return
         if timer.name in self._timers:
             self._timers[timer.name].cancel()
         self._timers[timer.name] = self._clock.call_at(timer.at, self._expire, timer.name)
 
     def _expire(self, name: str) -> None:
-        del self._timers[name]
+        self._timers.pop(name, None)
         self.step(lambda now: self._node.on_timer(name, now))
 
     def queued_bytes(self) -> float:

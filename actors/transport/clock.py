@@ -7,31 +7,32 @@ from collections.abc import Callable
 from weakref import WeakSet
 
 TIMER_RESOLUTION_S = 0.000_5
-"""How early a call may be made. Timers fire up to 1 ms late, so half of that balances errors."""
+"""How early a call may be made. Timers count whole milliseconds, so half of one balances errors."""
 
 
 class Clock:
     """The monotonic clock of the machine, which all its processes share, in seconds.
 
-    With `dilation` k, a second of the run takes k seconds. Timers fire up to a millisecond late.
+    With `dilation` k, a second of the run takes k seconds. uvloop rounds a delay to whole
+    milliseconds, so a timer may be early or late. An `Alarm` is precise.
     """
 
     def __init__(self, dilation: float = 1.0) -> None:
         self.resolution_s = TIMER_RESOLUTION_S / dilation
         """The precision of timers. Whatever is due within this time may happen now."""
-        self._dilation = dilation
+        self.dilation = dilation
         self._loop = asyncio.get_running_loop()
         self._timers: WeakSet[asyncio.TimerHandle] = WeakSet()
 
     def now(self) -> float:
         """Return the time of the run."""
-        return time.monotonic() / self._dilation
+        return time.monotonic() / self.dilation
 
     def call_at(
         self, at: float, act: Callable[..., object], *arguments: object
     ) -> asyncio.TimerHandle:
         """Call `act` at this time, or as soon as possible if it has passed."""
-        delay_s = max(0.0, at * self._dilation - time.monotonic())
+        delay_s = max(0.0, at * self.dilation - time.monotonic())
         timer = self._loop.call_later(delay_s, act, *arguments)
         self._timers.add(timer)
         return timer
@@ -80,7 +81,7 @@ class DelayQueue:
         finally:
             self._is_scheduled = bool(self._calls)
             if self._calls:
-                # Timers are rarely early. So aim at the first moment when the call may be made.
+                # Timers are late on average. So aim at the first moment when the call may be made.
                 self.clock.call_at(self._calls[0][0] - self.clock.resolution_s, self._deliver_due)
 
     def _deliver_first(self, now: float) -> None:

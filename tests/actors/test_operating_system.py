@@ -4,6 +4,7 @@ import errno
 import fcntl
 import json
 import os
+import platform
 import re
 import shutil
 import signal
@@ -278,3 +279,27 @@ def test_grading_limits_memory_without_linux(tmp_path: Path) -> None:
 def test_the_test_bed_refuses_in_one_line_without_linux(tmp_path: Path, command: str) -> None:
     (line,) = without_linux(tmp_path, f"testbed {command}", code=2).stderr.splitlines()
     assert "Linux" in line
+
+
+KEEP_AND_RELEASE = """
+import threading, psutil
+from actors.operating_system import keep_free_memory, release_free_memory
+
+def run():
+    print(psutil.Process().memory_info().rss >> 20)
+    keep_free_memory()
+    [b"x" * (1 << 20) for _ in range(100)]
+    print(psutil.Process().memory_info().rss >> 20)
+    release_free_memory()
+    print(psutil.Process().memory_info().rss >> 20)
+
+threading.Thread(target=run).start()
+"""
+
+
+@pytest.mark.skipif(platform.libc_ver()[0] != "glibc", reason="needs glibc")
+def test_a_thread_keeps_freed_memory_only_until_its_release() -> None:
+    output = subprocess.check_output([sys.executable, "-c", KEEP_AND_RELEASE])
+    before_mib, kept_mib, after_mib = map(int, output.split())
+    assert kept_mib > before_mib + 60
+    assert after_mib < before_mib + 10

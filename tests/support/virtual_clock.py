@@ -6,6 +6,7 @@ from collections.abc import Callable, Coroutine
 from itertools import count
 from types import SimpleNamespace
 from typing import Any, TypeVar
+from unittest.mock import patch
 
 T = TypeVar("T")
 
@@ -86,7 +87,8 @@ class VirtualEventLoop(asyncio.SelectorEventLoop):
 
 def run_in_virtual_time(work: Coroutine[Any, Any, T]) -> T:
     """Run a coroutine in an event loop in virtual time."""
-    with asyncio.Runner(loop_factory=VirtualEventLoop) as runner:
+    without_real_timers = patch("actors.transport.alarm.TimerFile", side_effect=OSError)
+    with without_real_timers, asyncio.Runner(loop_factory=VirtualEventLoop) as runner:
         return runner.run(work)
 
 

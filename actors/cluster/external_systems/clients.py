@@ -33,6 +33,7 @@ from actors.runtime.sampled_runner import SampledRunner
 from actors.services.kv_commands import Status
 from actors.systems.operations import kv_operation, kv_reply, operations_of
 from actors.systems.system import Connection, Deployment, Operation, Redirect, Refused, System
+from actors.transport.alarm import Alarm
 
 RETRY_DELAY_S = 0.02
 """How long a client waits after an error, so that it does not spin while a host is down."""
@@ -128,7 +129,7 @@ class SystemClients(Load, SampledRunner):
         # the leader.
         self._spreads_all = system.spreads_clients or system.leads is None
         self._spreads_reads = config.reads_from == "any_replica"
-        self._arrival_timer: asyncio.TimerHandle | None = None
+        self._arrival: Alarm | None = None
         self._tasks: set[asyncio.Task[None]] = set()
         self._counts = dict.fromkeys(_COUNTS, 0)
         # numpy is slow for single values, so the latencies of one bin of time (`BIN_S` seconds)
@@ -155,6 +156,12 @@ class SystemClients(Load, SampledRunner):
         else:
             for client in self._clients.values():
                 self._spawn(self._closed_loop(client))
+
+    def stop(self) -> None:
+        """Send no new requests. Outstanding ones continue."""
+        super().stop()
+        if self._arrival is not None:
+            self._arrival.close()
 
     @property
     def outstanding(self) -> int:
@@ -237,10 +244,8 @@ class SystemClients(Load, SampledRunner):
         arrivals = zip(clients.tolist(), np.asarray(arrival_times).tolist(), strict=True)
         for client, arrived_at in arrivals:
             self._spawn(self._open_loop_request(self._clients[client], arrived_at))
-        if self._arrival_timer is not None:
-            self._arrival_timer.cancel()
-        next_at = self._arrival_process.next_arrival_at
-        self._arrival_timer = self._clock.call_at(next_at, self._dispatch_arrivals)
+        self._arrival = self._arrival or Alarm(self._clock, self._dispatch_arrivals)
+        self._arrival.set(self._arrival_process.next_arrival_at)
 
     async def _open_loop_request(self, client: _Client, arrived_at: float) -> None:
         await self._request(client, next(client.operations), arrived_at)
