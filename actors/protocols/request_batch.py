@@ -207,16 +207,18 @@ class RequestBatch:
         return HEADER_BYTES + REQUEST_HEADER_BYTES * self.count + sizes + len(self.payloads.buffer)
 
     def encode(self) -> bytes:
-        """Return the buffer that this module describes. A large decoded batch is not copied."""
+        """Return the buffer that this module describes. A decoded batch returns its source."""
         payloads = self.payloads
+        flat = payloads.buffer
         header = HEADER.pack(self.count, payloads.size)
         sizes = b"" if payloads.sizes is None else payloads.sizes.data
-        columns = (self.clients.tobytes(), self.sequences.tobytes(), sizes, payloads.buffer.data)
-        if len(payloads.buffer) >= LARGE_BYTES and type(source := payloads.buffer.base) is bytes:
-            head = b"".join((header, *columns[:-1]))
-            if len(source) == self.encoded_bytes and source.startswith(head):
-                return source
-        return b"".join((header, *columns))
+        head = b"".join((header, self.clients.tobytes(), self.sequences.tobytes(), sizes))
+        if self.count == 1 and len(flat) < LARGE_BYTES:
+            return head + flat.tobytes()  # A view takes longer.
+        source: object = flat.base
+        if type(source) is bytes and len(source) == self.encoded_bytes and source.startswith(head):
+            return source
+        return head + flat.data
 
     @classmethod
     def decode(cls, buffer: bytes) -> "RequestBatch":

@@ -34,17 +34,10 @@ class NullWorkload:
 
     def __init__(self, config: WorkloadConfig) -> None:
         self._request_bytes = config.request_bytes
-        self._zeros = np.frombuffer(b"", np.uint8)
-        """A read-only buffer that all commands share."""
 
     def commands(self, clients: U32s, sequences: U32s) -> ByteStringArray:  # noqa: ARG002 - all are equal.
         """Return a command for each client."""
-        count, size = len(clients), self._request_bytes
-        if count == 1:
-            return _single_zero_string(size)
-        if len(self._zeros) < count * size:
-            self._zeros = np.frombuffer(bytes(count * size), np.uint8)
-        return ByteStringArray(count, size, None, self._zeros[: count * size])
+        return _zero_strings(len(clients), self._request_bytes)
 
 
 def _zero_strings(count: int, size: int) -> ByteStringArray:

@@ -109,6 +109,9 @@ class _Stream(asyncio.Transport):
         self._unsent += data
         self._has_unsent.set()
 
+    def is_closing(self) -> bool:
+        return self._number not in self._owner.streams
+
     def get_write_buffer_size(self) -> int:
         return len(self._unsent)
 

@@ -483,7 +483,7 @@ class _Connection(asyncio.BufferedProtocol):
     def write(self, packed: Frames) -> None:
         if packed.size_bytes < VECTORED_CHUNK_BYTES * len(packed.chunks):
             self._transport.write(b"".join(packed.chunks))
-        else:
+        elif not self._transport.is_closing():  # asyncio checks that only in `write`.
             self._transport.writelines(packed.chunks)
         self.traffic.frames_out += packed.count
         self.traffic.bytes_out += packed.size_bytes

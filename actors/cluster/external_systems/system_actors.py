@@ -176,6 +176,7 @@ class SystemClientActor(LoadActor):
         has_host = {ip, LOOPBACK} & {host.ip for host in hosts}  # That host measures this node.
         if is_first and not has_host:
             self._runner.host_meter = HostMeter(ip, is_alone=True)
+        self._clean_up.callback(self._runner.stop)
 
     async def follow(self, leader: ReplicaId) -> None:
         """Send further requests to a new leader."""

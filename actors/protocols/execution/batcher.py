@@ -84,6 +84,10 @@ class Batcher:
         """Remove the requests of the next batch, without touching those behind them."""
         parts: list[RequestBatch] = []
         room_bytes, room_rows = self._bytes_max, self._requests_max or self.queued_requests
+        do_all_fit = self._bytes <= room_bytes and self.queued_requests <= room_rows
+        if do_all_fit and self._size != VARIABLE_SIZE:  # The fast path, without a backlog.
+            parts += self._waiting
+            self._waiting.clear()
         while room_rows and self._waiting:
             first = self._waiting[0]
             if first.payloads.size != self._size:

@@ -48,7 +48,7 @@ class ExecutionDigests:
         of_batches, of_replies = self.last
         # Includes the size, because empty replies would not change the CRC.
         start = 31 * of_replies + replies.size
-        of_replies = zlib.crc32(replies.buffer, start)  # type: ignore[arg-type] # `.data` takes longer.
+        of_replies = zlib.crc32(replies.buffer.tobytes(), start)  # A view takes longer.
         if replies.sizes is not None:
             of_replies = zlib.crc32(replies.sizes.data, of_replies)
         self.last = _hash(of_batches + _hash(batch)) + _PADDING, of_replies

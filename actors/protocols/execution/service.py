@@ -15,7 +15,8 @@ class Service(Protocol):
     def execute(self, commands: ByteStringArray) -> ByteStringArray:
         """Execute the commands in order; return one reply for each.
 
-        Return an error reply for an invalid command. Never raise.
+        Return an error reply for an invalid command. Never raise. The commands are read-only, and
+        may be kept. The next call may reuse the buffer of the replies.
         """
 
     def snapshot(self) -> bytes:

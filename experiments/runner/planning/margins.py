@@ -226,6 +226,6 @@ REAL_WINDOW_MIN = 2
 REAL_CPU_COSTS = {
     "cpu_us_per_client_request": 1.0,
     "cpu_us_per_message": 25.0,
-    "cpu_ns_per_byte": 1.0,
+    "cpu_ns_per_byte": 0.5,
 }
 """Our actors' approximate costs on real cores. Only their ratios to the round trip matter."""

@@ -12,6 +12,7 @@ import select
 import socket
 import time
 from collections import Counter
+from typing import Any
 
 from actors.transport.transport import UNIX_BUFFER_BYTES
 
@@ -28,14 +29,14 @@ LINKS = {
 CHUNK_BYTES = 1 << 20
 
 
-def main():
+def main() -> None:
     """Print the CPU time per byte of each role."""
     for protocol, transport in itertools.product(LINKS, ("sockets", "tcp")):
         costs = cpu_ns_per_byte(protocol, transport).items()
         print(protocol, transport, *(f"{role} {cost:.2f} ns" for role, cost in costs), sep=", ")
 
 
-def cpu_ns_per_byte(protocol, transport, chunks=1500):
+def cpu_ns_per_byte(protocol: str, transport: str, chunks: int = 1500) -> dict[str, float]:
     """Return the CPU time that all processes of each role take per byte that the clients send."""
     context = multiprocessing.get_context("spawn")
     links = {link: _connected_pair(transport) for link in LINKS[protocol]}
@@ -50,7 +51,7 @@ def cpu_ns_per_byte(protocol, transport, chunks=1500):
         processes[-1].start()
     for end in itertools.chain(*links.values()):
         end.close()
-    costs = Counter()
+    costs: Counter[str] = Counter()
     for _ in processes:
         costs.update(answers.get(timeout=300))
     for process in processes:
@@ -58,7 +59,7 @@ def cpu_ns_per_byte(protocol, transport, chunks=1500):
     return dict(costs)
 
 
-def _connected_pair(transport):
+def _connected_pair(transport: str) -> tuple[socket.socket, socket.socket]:
     if transport == "sockets":
         ends = socket.socketpair()
         ends[0].setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, UNIX_BUFFER_BYTES)
@@ -67,7 +68,9 @@ def _connected_pair(transport):
         return socket.create_connection(server.getsockname()), server.accept()[0]
 
 
-def _serve(role, sockets, chunks, ready, answers):
+def _serve(
+    role: str, sockets: tuple[list[socket.socket], ...], chunks: int, ready: Any, answers: Any
+) -> None:
     inputs, outputs = sockets
     buffer = memoryview(bytearray(b"x" * CHUNK_BYTES))
     ready.wait()
