@@ -91,10 +91,10 @@ class Connection:
 
     def __init__(self) -> None:
         self.traffic = Traffic()
-        self.written: list[Frames] = []
+        self.written: list[bytes] = []
 
     def write(self, packed: Frames) -> None:
-        self.written.append(packed)
+        self.written += packed.chunks
 
     def pause(self, on: bool) -> None: ...
 
@@ -124,13 +124,13 @@ class Links:
     def set_delays(self, delays_ms: dict[NodeId, float]) -> None:
         self.transport.set_delays(delays_ms, self.clock)
 
-    def sent(self, to: NodeId) -> list[Frames]:
+    def sent(self, to: NodeId) -> list[bytes]:
         return self.connections[to].written
 
 
-def packed(*frames_of: list[bytes]) -> list[Frames]:
-    """Return the frames of each list of messages."""
-    return [frames(encoded, 1000) for encoded in frames_of]
+def packed(*frames_of: list[bytes]) -> list[bytes]:
+    """Return the chunks of the frames of each list of messages."""
+    return [chunk for encoded in frames_of for chunk in frames(encoded, 1000).chunks]
 
 
 def test_messages_on_a_cut_link_are_dropped_and_counted() -> None:
@@ -167,7 +167,7 @@ def test_a_link_that_gets_faster_delivers_its_queue_at_once_and_in_order() -> No
     links.transport.send(PEER, [b"3"])
     assert (links.sent(PEER), links.sent(OTHER)) == (packed([b"1"], [b"2"]), [])
     links.clock.run(0.020)
-    assert (links.sent(PEER)[2:], links.sent(OTHER)) == (packed([b"3"]), packed([b"4"]))
+    assert (links.sent(PEER)[4:], links.sent(OTHER)) == (packed([b"3"]), packed([b"4"]))
 
 
 def test_healing_a_slow_link_delivers_its_queue_at_once() -> None:
@@ -182,7 +182,7 @@ def test_healing_a_slow_link_delivers_its_queue_at_once() -> None:
     assert links.sent(PEER) == [*waiting, *packed([b"6"])]
     assert links.transport.queued_bytes() == 2 * 7
     links.clock.run(2e3)
-    assert len(links.sent(PEER)) == 3
+    assert links.sent(PEER) == waiting + packed([b"6"])
 
 
 def test_a_cut_does_not_drop_delayed_messages() -> None:
