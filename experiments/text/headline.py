@@ -46,7 +46,11 @@ def headline_of(sweep: Sweep, table: ComparisonTable | None) -> Headline:
     about_runs += tags.without_effect(table)
     found = answer(table)
     line = answer_line(table, found, change_phrase(sweep.runs)) if found else ""
-    idle = (f"{each.key} has no effect; {each.remedy}" for each in table.unaffected if each.are_all)
+    idle = (
+        f"The axis {each.key} has no effect; {each.remedy}"
+        for each in table.unaffected
+        if each.are_all
+    )
     line = joined(line, *idle)
     conditions = tags.conditions(table.points)
     needed = [title, line, *(tag.text for tag in about_runs)]
