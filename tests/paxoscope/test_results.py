@@ -42,7 +42,7 @@ def test_results_are_printed_as_their_finding_and_warnings(results: Results) -> 
     assert answer == results.findings.sentence
     assert last == f"12 runs in {results.folder}"
     broken = Results(results.folder, failed(results.runs, 0, safety="two values"))
-    assert "error" in str(broken)
+    assert any(line.split()[:1] == ["error"] for line in str(broken).splitlines())
     assert "safety" in str(broken)
     assert "two values" in str(broken)
 
@@ -67,6 +67,7 @@ def test_the_report_is_written_to_the_folder(results: Results) -> None:
 def test_without_valid_runs_there_is_nothing_to_show(tmp_path: Path) -> None:
     runs = failed(runs_of(("jpaxos",), clients=(10,), repeats=1), 0, outcome="Ray died")
     results = Results(tmp_path, runs)
+    assert results.findings.sentence == "No run is valid, so there is nothing to compare."
     assert str(results).count("Ray died") == 1
     assert results.points.empty
     for describe in (results.figure, results.methods, results.latex_table):

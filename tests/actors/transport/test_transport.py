@@ -167,7 +167,7 @@ def test_a_link_that_gets_faster_delivers_its_queue_at_once_and_in_order() -> No
     links.transport.send(PEER, [b"3"])
     assert (links.sent(PEER), links.sent(OTHER)) == (packed([b"1"], [b"2"]), [])
     links.clock.run(0.020)
-    assert (links.sent(PEER)[4:], links.sent(OTHER)) == (packed([b"3"]), packed([b"4"]))
+    assert (links.sent(PEER), links.sent(OTHER)) == (packed([b"1"], [b"2"], [b"3"]), packed([b"4"]))
 
 
 def test_healing_a_slow_link_delivers_its_queue_at_once() -> None:

@@ -1,5 +1,6 @@
 """The executor executes each request once and stores its reply."""
 
+import weakref
 from collections.abc import Sequence
 from unittest.mock import ANY
 
@@ -264,6 +265,16 @@ def test_a_snapshot_with_a_reply_to_an_unknown_client_is_rejected() -> None:
 def test_invalid_snapshots_are_rejected(garbage: bytes) -> None:
     with pytest.raises(RemoteProtocolError):
         executor().restore(garbage)
+
+
+def test_large_replies_are_not_kept_for_their_digest() -> None:
+    """Otherwise reading large values would fill the memory of a replica."""
+    large = ByteStringArray.from_bytes_list([bytes(16 << 10)])
+    buffer = weakref.ref(large.buffer)
+    digests = ExecutionDigests()
+    digests.append(b"batch", large)
+    del large
+    assert buffer() is None
 
 
 def test_a_service_may_reuse_its_reply_matrix() -> None:
