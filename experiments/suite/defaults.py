@@ -29,6 +29,7 @@ def default_settings(*names: str, revision: int = REVISION) -> Mapping[str, Any]
     return asdict(config)
 
 
-def defaults_ever(key: str) -> set[Any]:
+@cache
+def defaults_ever(key: str) -> frozenset[Any]:
     """Return a setting's default in each revision, since one table may hold runs of several."""
-    return {default_settings(revision=number)[key] for number in range(REVISION + 1)}
+    return frozenset(default_settings(revision=number)[key] for number in range(REVISION + 1))

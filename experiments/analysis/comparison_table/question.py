@@ -62,12 +62,12 @@ class Question(NamedTuple):
             raise InputError(f"subject {subject!r}: {advice}")
         if measure and measure not in MAIN_MEASURES:
             raise InputError(f"measure {measure!r}: {one_of(measure, MAIN_MEASURES)}")
-        if len(subjects) > 1 and not subject:  # An axis without effect would hide the answer.
-            idle = [e.key for e in unaffected(with_variants(points), dimensions) if e.are_all]
-            subjects.sort(key=lambda key: key in idle)
-        usual_subject = named.subject if named.subject in subjects else next(iter(subjects), "")
+        if not subject:
+            subject = (
+                named.subject if named.subject in subjects else _usual_subject(question, points)
+            )
         usual_measure = named.measure if named.measure in MAIN_MEASURES else _usual_measure(points)
-        return question._replace(subject=subject or usual_subject, measure=measure or usual_measure)
+        return question._replace(subject=subject, measure=measure or usual_measure)
 
     @property
     def varied(self) -> list[str]:
@@ -98,6 +98,16 @@ def _without_choices(contender: Dimension, asked: pd.DataFrame) -> Dimension:
         if key not in _OF_SEARCHES and not {CHOSEN, AUTO} & set(asked[key])
     ]
     return Dimension(PROTOCOL, given)
+
+
+def _usual_subject(question: Question, points: pd.DataFrame) -> str:
+    """Return the first subject with an effect, or else the first. An idle one hides the answer."""
+    subjects = question.subjects
+    if len(subjects) < 2:
+        return next(iter(subjects), "")
+    found = unaffected(with_variants(points), question.dimensions)
+    idle = {each.key for each in found if each.are_all}
+    return next((key for key in subjects if key not in idle), subjects[0])
 
 
 def _usual_measure(points: pd.DataFrame) -> str:
