@@ -52,7 +52,7 @@ SIZE_BYTES = 4
 """Size of a request's entry in `sizes`."""
 
 LARGE_BYTES = 32 << 10
-"""From this size on, copying a batch's payloads takes longer than avoiding the copy."""
+"""The payload size from which a batch avoids copies, at the cost of more Python calls."""
 
 FRAME_BYTES = 1 << 20
 """Approximate size limit of a frame between clients and hosts."""
@@ -207,7 +207,7 @@ class RequestBatch:
         return HEADER_BYTES + REQUEST_HEADER_BYTES * self.count + sizes + len(self.payloads.buffer)
 
     def encode(self) -> bytes:
-        """Return the buffer that this module describes. A decoded batch returns its source."""
+        """Return the buffer that this module describes. A decoded batch may return its source."""
         payloads = self.payloads
         flat = payloads.buffer
         header = HEADER.pack(self.count, payloads.size)

@@ -90,7 +90,7 @@ class Frames(msgspec.Struct, gc=False):
     count: int
     size_bytes: int
     chunks: list[bytes]
-    """The head of each frame, followed by its messages. None is empty."""
+    """The head of each frame, followed by its messages. No chunk is empty."""
 
 
 def frames(encoded: Sequence[bytes], frame_bytes_max: int, *, apart: bool = False) -> Frames:

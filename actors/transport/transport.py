@@ -54,7 +54,7 @@ BACKLOG_FULL_DELAY_S = 0.01
 """How soon a peer tries again to connect if too many others wait."""
 
 VECTORED_CHUNK_BYTES = 4096
-"""From this mean size on, a vectored write is cheaper than joining its chunks."""
+"""The mean chunk size from which a write is vectored. Smaller chunks are joined."""
 
 UNIX_BUFFER_BYTES = 2 << 20
 """Unlike TCP's, a Unix socket's buffer does not grow, so a large frame would take many wake-ups.

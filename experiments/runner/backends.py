@@ -41,7 +41,8 @@ class Backends:
     """The name under which Ray lists the actors and tasks."""
 
     def __post_init__(self) -> None:
-        self._by_liveness: dict[bool, Backend] = {}
+        self._backends: dict[bool, Backend] = {}
+        """The open backends, by whether their runs are live."""
         self._own_files: set[str] = set()
         """The digests of the user's files, such as a protocol, that the open backends run."""
         self._opened = ExitStack()
@@ -58,15 +59,15 @@ class Backends:
         if not own_files <= self._own_files:
             self.close()  # A worker keeps the version of a user's module that it imported first.
             self._own_files = own_files
-        if is_live not in self._by_liveness:
+        if is_live not in self._backends:
             if find_cluster(self.address):
                 self.close()
-            self._by_liveness[is_live] = self._opened.enter_context(self._create(is_live))
-        return self._by_liveness[is_live], runs
+            self._backends[is_live] = self._opened.enter_context(self._create(is_live))
+        return self._backends[is_live], runs
 
     def close(self) -> None:
         """Close all backends, which ends their processes."""
-        self._by_liveness.clear()
+        self._backends.clear()
         self._opened.close()
 
     def _check(self, runs: Sequence[RunSpec]) -> None:

@@ -1,4 +1,4 @@
-"""Decides which suite runs into which folder. Every way to start a sweep calls `prepare_sweep`."""
+"""Decides which suite runs into which folder. Commands, Python and the dashboard share this."""
 
 import os
 from collections.abc import Iterator, Sequence

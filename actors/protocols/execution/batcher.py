@@ -29,7 +29,7 @@ class Batcher:
         self._delay_s = delay_s
         self._waiting: deque[RequestBatch] = deque()
         self._size = 0
-        """The size of all payloads since the queue was last empty, or `VARIABLE_SIZE`."""
+        """The size that each payload has had since the queue was last empty, or `VARIABLE_SIZE`."""
         self._payload_bytes = 0
         self._bytes = 0
         self._oldest_at = 0.0
@@ -88,6 +88,7 @@ class Batcher:
         if do_all_fit and self._size != VARIABLE_SIZE:  # The fast path, without a backlog.
             parts += self._waiting
             self._waiting.clear()
+            return parts
         while room_rows and self._waiting:
             first = self._waiting[0]
             if first.payloads.size != self._size:
