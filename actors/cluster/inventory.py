@@ -23,6 +23,7 @@ class Node(NamedTuple):
     takes_clients: bool = True
     unlike_core_ids: frozenset[int] = frozenset()
     """The cores that are faster or slower than most. Only clients get them."""
+    can_pin: bool = True
 
     @property
     def cores(self) -> float:
@@ -45,6 +46,7 @@ def this_node() -> Node:
         quota_cores=cpu_quota().cores,
         cpu_model=operating_system.cpu_model(),
         unlike_core_ids=core_ids.difference(*operating_system.equal_cores()),
+        can_pin=operating_system.is_linux(),
     )
 
 

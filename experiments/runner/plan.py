@@ -7,7 +7,7 @@ interrupted command resumes.
 
 from abc import ABC, abstractmethod
 from collections import deque
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from experiments.schema.rows import Run
@@ -57,12 +57,15 @@ class Plan(ABC):
 
 
 class GridPlan(Plan):
-    """Hands out a fixed list of runs, in order."""
+    """Hands out a fixed list of runs, in order. The runs of `later` stages are only forecast."""
 
     is_fixed = True
 
-    def __init__(self, suite: Suite, runs: Iterable[RunSpec]) -> None:
+    def __init__(
+        self, suite: Suite, runs: Iterable[RunSpec], later: Sequence[Forecast] = ()
+    ) -> None:
         self.suite = suite
+        self._later = later
         self._unfinished = {run.run_id: run for run in runs}
         self._waiting = deque(self._unfinished.values())
 
@@ -82,8 +85,8 @@ class GridPlan(Plan):
         del self._unfinished[run.run_id]
 
     def forecast(self) -> list[Forecast]:
-        """Return exactly the unfinished runs."""
-        return [Forecast(run) for run in self._unfinished.values()]
+        """Return the unfinished runs, and the later ones."""
+        return [*map(Forecast, self._unfinished.values()), *self._later]
 
 
 class StagedPlan(Plan):

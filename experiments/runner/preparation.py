@@ -6,6 +6,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
+import msgspec
 from msgspec.structs import replace
 
 from actors.operating_system import expand_home
@@ -88,11 +89,21 @@ def _with_rate_of(origin: Path, suite: Suite) -> Suite:
 
 def _with_defaults_of(folder: Path, suite: Suite) -> Suite:
     """Return the suite that continues a folder without repeating its runs."""
+    suite = replace(suite, survey=None)  # A new folder may be on other nodes.
     with suppress(ValueError, OSError, TypeError):  # Whoever opens the folder reports it.
         if (folder / store.RUNS_FILE).is_file():
-            stored = int(store.read_suite(folder).get("revision", 0))
-            return replace(suite, revision=revision_of(stored).continued_by(suite.revision))
+            stored = store.read_suite(folder)
+            revision = revision_of(int(stored.get("revision", 0))).continued_by(suite.revision)
+            suite = replace(suite, revision=revision)
+            return _with_survey_of(msgspec.convert(stored, Suite), suite)
     return suite
+
+
+def _with_survey_of(stored: Suite, suite: Suite) -> Suite:
+    base = suite.base
+    if suite.lacks_request_size and "request_bytes" in stored.base:
+        base = {**base, "request_bytes": stored.base["request_bytes"]}
+    return replace(suite, survey=stored.survey, base=base)
 
 
 def _notes(asked: Suite, sweep: PreparedSweep, left_out: Sequence[str]) -> Iterator[str]:
@@ -104,7 +115,11 @@ def _notes(asked: Suite, sweep: PreparedSweep, left_out: Sequence[str]) -> Itera
             "Simulated hosts without a profile have no peak throughput. The search keeps the "
             "client count, and tunes the other settings until none is a bottleneck."
         )
-    if suite != asked and list(suite.points()) != list(asked.points()):
+    current = replace(suite, revision=asked.revision)
+    has_older_search = (
+        suite.searches_peaks and suite.rules.checks_peaks < current.rules.checks_peaks
+    )
+    if has_older_search or (suite != current and list(suite.points()) != list(current.points())):
         yield (
             f"{sweep.folder} keeps the defaults of the release that created it; "
             "for the current defaults, choose a new folder with --out"

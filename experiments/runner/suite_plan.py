@@ -2,12 +2,12 @@
 
 import logging
 import math
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
 import pandas as pd
 
 from actors.systems import registry
-from experiments.runner.plan import GridPlan, Plan, StagedPlan
+from experiments.runner.plan import Forecast, GridPlan, Plan, StagedPlan
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.search.equal_load import EqualLoadPlan
 from experiments.runner.search.peak_search import PeakPlan, copy_trials
@@ -15,7 +15,8 @@ from experiments.schema.rows import Run
 from experiments.schema.validity import OK
 from experiments.storage.placements import misplaced_ids, placed_runs, point_numbers
 from experiments.storage.store import ResultsWriter, StoredRuns
-from experiments.suite import RunSpec, Suite, expand, run_id_of
+from experiments.suite import RunSpec, Suite, expand, run_id_of, run_of
+from experiments.suite.run_config import RunConfig
 
 _log = logging.getLogger(__name__)
 
@@ -36,10 +37,17 @@ def first_stage(suite: Suite, stored: StoredRuns) -> Plan:
         searches = searches_of(suite, succeeded)
         searches.next_stage += first_stage(searches.suite_at_peaks(), stored).forecast()
         return searches
+    return _missing_runs(suite, stored)
+
+
+def _missing_runs(suite: Suite, stored: StoredRuns, tried: Collection[str] = ()) -> Plan:
+    """Return the plan for a suite without searches. It leaves out the ids in `tried`."""
     runs = expand(suite)
     ids = stored_ids(runs, stored)
     finished = finished_runs(ids.values(), stored) - misplaced_ids(placed_runs_of(suite, stored))
-    unfinished = [run for run in runs if ids[run.run_id] not in finished]
+    unfinished = [
+        run for run in runs if ids[run.run_id] not in finished and run.run_id not in tried
+    ]
     if suite.precision:
         return PrecisionPlan(suite, rows_of(runs, stored), {run.run_id for run in unfinished})
     simulated = [run for run in unfinished if run.config.backend == "simulation"]
@@ -60,10 +68,44 @@ def at_peaks(suite: Suite, results: StoredRuns) -> Suite:
 
 
 def _search_and_measure(suite: Suite, results: ResultsWriter) -> Iterator[Plan]:
+    """Yield the searches, and then rounds of runs. The results of each round decide the next."""
     yield first_stage(suite, results)
-    found = at_peaks(suite, results)
-    copy_trials(found, first_stage(found, results).ready(), results)
-    yield first_stage(found, results)
+    tried: set[str] = set()  # A run that fails is repeated only by the next command.
+    while True:
+        searches = searches_of(suite, results.well_placed_rows())
+        found = searches.suite_at_peaks()
+        rest = _missing_runs(found, results, tried)
+        missing = rest.ready()
+        if copy_trials(found, missing, results):
+            continue
+        runs = _next_round(found, searches.steps(), missing) if suite.rules.checks_peaks else []
+        if not runs:
+            break
+        tried.update(run.run_id for run in runs)
+        later = [Forecast(run, may_grow=True) for run in missing if run.run_id not in tried]
+        yield GridPlan(found, runs, later)
+    yield rest
+
+
+def _next_round(
+    suite: Suite, steps: Iterable[Sequence[RunConfig]], missing: Sequence[RunSpec]
+) -> list[RunSpec]:
+    """Return the missing runs of the first unfinished step, without those that a precision adds.
+
+    Live runs get one repeat per round, since a correction would discard the others.
+    """
+    for points in steps:
+        of_step = {
+            run_of(suite, point, repeat).run_id
+            for point in points
+            for repeat in range(suite.repeats)
+        }
+        if runs := [run for run in missing if run.run_id in of_step]:
+            repeat = min(run.repeat for run in runs)
+            return [
+                run for run in runs if run.repeat == repeat or run.config.backend == "simulation"
+            ]
+    return []
 
 
 def placed_runs_of(suite: Suite, stored: StoredRuns) -> pd.DataFrame:

@@ -23,6 +23,7 @@ from experiments.runner.observer import SweepObserver
 from experiments.runner.on_ray.address_line import AddressLine
 from experiments.runner.on_ray.placement_floor import PlacementFloor
 from experiments.runner.on_ray.ray_address import describe_place, find_cluster
+from experiments.runner.on_ray.survey import surveyed
 from experiments.runner.plan import Forecast, Plan
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.preparation import PreparedSweep
@@ -184,6 +185,7 @@ class Command:
         self, suite: Suite, folder: Path, observers: Sequence[SweepObserver] = ()
     ) -> FinishedSuite:
         """Search the peaks of a suite if it asks for them, and run its missing runs."""
+        suite = surveyed(suite, self._address)
         with ResultsWriter(folder, suite) as results:
             plan = self.drive_until_placed_alike(
                 partial(plan_of, suite, results), results, observers

@@ -34,6 +34,7 @@ class _Listed(msgspec.Struct):
     percentile: str = ""
     load: str = ""
     reference_rate_rps: float = 0.0
+    fills_link: bool = False
 
 
 class Named(NamedTuple):
@@ -48,6 +49,7 @@ class Named(NamedTuple):
     load: str = ""
     preferred_rate_rps: float = 0.0
     """The suite's `reference_rate_rps`."""
+    fills_link: bool = False
 
     @property
     def order(self) -> tuple[str, ...]:
@@ -64,7 +66,7 @@ def remember(table: pd.DataFrame, suite: Mapping[str, Any]) -> None:
         table.attrs[_ORDER] = tuple(order)
     shown = listed.subject, listed.measure, listed.percentile
     loads = _first_rate_rps(listed), listed.load, listed.reference_rate_rps
-    _attach(table, Named(tuple(listed.axes), *shown, *loads))
+    _attach(table, Named(tuple(listed.axes), *shown, *loads, listed.fills_link))
 
 
 def _attach(table: pd.DataFrame, named: Named) -> None:

@@ -9,7 +9,7 @@ import math
 import tomllib
 from collections.abc import Collection, Iterator, Mapping
 from pathlib import Path
-from typing import Any, Literal, Self
+from typing import Annotated, Any, Literal, Self
 
 import msgspec
 import tomli_w
@@ -77,6 +77,15 @@ def _with_derived_defaults(config: RunConfig, keys: Collection[str]) -> RunConfi
     return replace(config, **{key: value for key, value in defaults.items() if key in keys})
 
 
+class Survey(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """What the nodes allowed when a search began on unmodelled hosts."""
+
+    can_pin: bool
+    """Whether each host can have a physical core of its own, with enough left for the clients."""
+    client_actors_max: Annotated[int, msgspec.Meta(ge=1)]
+    """How many client actors have a core each."""
+
+
 class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """A set of runs: each combination of the values of `axes`, over `base`, for each of `cases`."""
 
@@ -104,10 +113,14 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """With "auto", find each peak, then measure all protocols at the same request rates."""
     reference_rate_rps: float = 0.0
     """The reference rate of `load = "auto"`, if it is at most half the lowest peak; 0 = choose."""
+    fills_link: bool = False
+    """With `load = "auto"`, whether a missing `request_bytes` is sized to fill the nodes' links."""
     p99_ms_max: float = math.inf
     """The highest p99 latency that `paxoscope tune` accepts."""
     revision: int = REVISION
     """The version of the defaults. Only suites in older result folders have an earlier one."""
+    survey: Survey | None = None
+    """What the nodes allowed. Paxoscope writes it, and only its own result folder keeps it."""
     base: dict[str, Value] = {}
     """The settings of all runs."""
     axes: dict[str, list[Value]] = {}
@@ -135,6 +148,12 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     def searches_peaks(self) -> bool:
         """Whether it begins with a search for the peak throughput of each point."""
         return self.peak or self.load == AUTO
+
+    @property
+    def lacks_request_size(self) -> bool:
+        """Whether it `fills_link`, and neither the user nor a survey has sized its requests."""
+        is_given = any(self.values_of("request_bytes", case) for case in self.cases or [""])
+        return self.fills_link and not is_given
 
     def values_of(self, key: str, case: str = "") -> list[Value]:
         """Return the values that the suite gives a setting in a case; none for the default."""

@@ -28,6 +28,7 @@ from experiments.suite.definition import (
     MAIN_MEASURES,
     PERCENTILE_COLUMNS,
     Suite,
+    Survey,
     without_keys,
 )
 from experiments.suite.overrides import Overrides, as_list, from_texts
@@ -284,6 +285,8 @@ _TOP_LEVEL_KEYS: Mapping[str, _TopLevelKey] = {
     "reference_rate_rps": _TopLevelKey(
         Annotated[float, Meta(ge=0, le=1e8)], "a number from 0 to 100,000,000"
     ),
+    "fills_link": _TopLevelKey(bool, "true or false"),
+    "survey": _TopLevelKey(Survey | None, "left out, because Paxoscope writes it"),
     "revision": _TopLevelKey(Annotated[int, Meta(ge=0, le=REVISION)], f"0 to {REVISION}"),
     "p99_ms_max": _TopLevelKey(Annotated[float, Meta(gt=0)], "a positive number"),
     "base": _TopLevelKey(dict[str, Any], "a table of settings"),

@@ -35,6 +35,8 @@ class Revision(NamedTuple):
     """The settings that the planner chooses. Without any, it does not choose run lengths either."""
     plans_below_peak: bool = True
     """Whether the loads below a peak get their own windows, instead of the peak's."""
+    checks_peaks: bool = True
+    """Whether a search surveys the nodes, confirms its peaks and corrects its own settings."""
     awaits_p99: bool = True
     """Whether a run without a fixed length also waits for a narrow p99 interval."""
     has_random_elections: bool = True
@@ -58,7 +60,8 @@ class Revision(NamedTuple):
 
 
 # Each revision states how it differs from its successor.
-_R6 = Revision(6)
+_R7 = Revision(7)
+_R6 = _R7._replace(number=6, checks_peaks=False)
 _R5 = _R6._replace(
     number=5,
     lacked=("execution_threads",),
@@ -69,7 +72,7 @@ _R3 = _R4._replace(number=3, derived=(), awaits_p99=False)
 _R2 = _R3._replace(number=2, planned=())
 _R1 = _R2._replace(number=1, lacked=(*_R2.lacked, "group_leaders"))
 _R0 = _R1._replace(number=0, has_random_elections=False)
-REVISIONS = (_R0, _R1, _R2, _R3, _R4, _R5, _R6)
+REVISIONS = (_R0, _R1, _R2, _R3, _R4, _R5, _R6, _R7)
 
 REVISION = REVISIONS[-1].number
 """The current revision. It grows whenever the same settings come to describe a different run."""
@@ -167,6 +170,8 @@ def upgraded(suite: dict[str, Any]) -> dict[str, Any]:
         suite = suite | {"revision": 5}
     if suite.get("revision") == 5 and not re.search("batch_|cores", settings):
         suite = suite | {"revision": 6}
+    if suite.get("revision") == 6 and not (suite.get("peak") or suite.get("load")):
+        suite = suite | {"revision": 7}
     return suite
 
 

@@ -13,7 +13,7 @@ from actors.services.kv_filling import FILLING_SHARE_MAX
 from experiments.analysis.estimates.precision import REPEATS_MIN
 from experiments.analysis.warnings.fixes import FixRecipe, PeakSearch, Target
 from experiments.analysis.warnings.rule import Rule
-from experiments.analysis.warnings.run_facts import SAMPLES_MIN
+from experiments.analysis.warnings.run_facts import LATE_SHARE_MAX, SAMPLES_MIN
 from experiments.metrics import offered_load
 from experiments.metrics.bottlenecks.detection import BATCH_SHARE_MAX, REAL_SATURATED_SHARE
 from experiments.metrics.compaction import CYCLES_MIN
@@ -334,9 +334,13 @@ _ABOUT_THE_MEASUREMENT = {
         counts_points=True,
     ),
     "saturated-client-actor": Rule(
-        condition="A client process used at least 85% of a core.",
-        # `limited_by` is not used: busy clients inflate the latency whatever the bottleneck.
-        finds=lambda runs: runs["cpu_cores_busiest_client_actor"] >= REAL_SATURATED_SHARE,
+        condition="A client process used at least 85% of a core. Open loops are exempt if the "
+        f"client wait was at most {LATE_SHARE_MAX:.0%} of the mean latency, and so are searched "
+        "peaks that saturated a host.",
+        finds=lambda runs: (
+            (runs["cpu_cores_busiest_client_actor"] >= REAL_SATURATED_SHARE)
+            & runs["is_client_late"]
+        ),
         message="A client process used {cpu_cores_busiest_client_actor:.0%} of a core, so the load "
         "generator may be the bottleneck",
         fix_recipe=_SPREAD_CLIENTS,
@@ -400,7 +404,7 @@ _ABOUT_THE_LOAD = {
         concerns=("latency",),
         scope="latencies",
     ),
-    # The next four explain why a latency is not shown, so they apply to all valid runs.
+    # The next five explain why a latency is not shown, so they apply to all valid runs.
     "small-pool": Rule(
         condition="An open loop missed its offered load although no resource was saturated: "
         "`limited_by` is `clients`.",
@@ -419,6 +423,16 @@ _ABOUT_THE_LOAD = {
             },
         ),
         concerns=("throughput", "latency"),
+    ),
+    "end-of-curve": Rule(
+        condition="An automatic rate above the reference rate showed one of the next three signs "
+        "of overload.",
+        finds=lambda runs: runs["ends_curve"],
+        message="The hosts did not sustain {arrival_rate_rps:,.0f} requests/s in an open loop, so "
+        "the latency curve ends below that rate",
+        manual_fix="Plan with the highest rate that has a latency.",
+        concerns=("latency",),
+        severity="note",
     ),
     offered_load.RATE_MISSED: Rule(
         condition="Less than 97% of the open-loop requests were answered, and random arrivals do "
@@ -631,6 +645,18 @@ _ABOUT_BOTTLENECKS = {
         message="The peak search was limited by {limiting_setting}, so its result is a lower bound",
         manual_fix="A fixed duration also caps the search.",
         fix_recipe=PeakSearch(),
+        concerns=("throughput",),
+    ),
+    "unfilled-link": Rule(
+        condition="In a suite with `fills_link`, a CPU or the machine limited a peak.",
+        finds=lambda runs: (
+            runs["should_fill_link"]
+            & (runs["peak_role"] == AT)
+            & runs["limited_by"].isin([*bottleneck.OF_CPU, Cause.MACHINE, Cause.CLIENT_ACTOR])
+        ),
+        message="The CPUs could not fill the links with requests of {request_bytes:,} bytes, so "
+        "this peak measures the cost per byte rather than the link",
+        manual_fix="For a link-bound result, use slower links or faster cores.",
         concerns=("throughput",),
     ),
     "unmodelled-disk": Rule(

@@ -24,9 +24,10 @@ from experiments.metrics.window_latency import PERCENTILES
 from experiments.model.capacity import batch_settings
 from experiments.schema import bottleneck
 from experiments.schema.bottleneck_names import describe_bottleneck, describe_doubt
-from experiments.schema.peak_roles import AT, as_asked, has_rates
+from experiments.schema.peak_roles import AT, RATE, as_asked, has_rates
 from experiments.schema.points import POINT, varying
 from experiments.schema.rows import Run, is_external, runs_in
+from experiments.schema.suite_order import named_by_suite
 from experiments.schema.validity import is_undecided, is_valid
 from experiments.suite.run_config import BIN_S, RunConfig, config_of, has_peak
 
@@ -38,6 +39,9 @@ SAMPLES_MIN = 10
 
 PLATEAU_SPEEDUP_MAX = 1.33
 """If doubling the clients gains less than this factor, they are not the bottleneck."""
+
+LATE_SHARE_MAX = 0.1
+"""Open-loop clients are late if their wait is more than this share of the mean latency."""
 
 Columns = dict[str, Any]
 """New columns by name. Each has a value for every run, or one value for all."""
@@ -154,11 +158,16 @@ def _facts_of_load(runs: pd.DataFrame) -> Columns:
     is_steady = (runs["faults"] == "") & offered_load.sustained_load(runs)
     is_pool = np.array([bottleneck.Bottleneck.of(run).is_pool for run in runs_in(runs)], bool)
     has_small_pool = _is_overloaded(runs) & is_pool
+    sign = offered_load.overload_sign(runs).mask(has_small_pool, "")
+    ends_curve = (sign != "") & _has_further_rate(runs)
     return {
         "has_small_pool": has_small_pool,
+        "ends_curve": ends_curve,
+        "is_client_late": _is_client_late(runs),
+        "should_fill_link": named_by_suite(runs).fills_link,
         "steady_latency_s": 1e-3 * runs["latency_ms_mean"].where(is_steady),
         "answered_share": runs["throughput_rps"] / runs["arrival_rate_rps"],
-        "overload_sign": offered_load.overload_sign(runs).mask(has_small_pool, ""),
+        "overload_sign": sign.mask(ends_curve, ""),
         "is_cut_short": runs["lower_bound_percentile"].notna() & ~_is_overloaded(runs),
         "lost_operations": runs["failed"] + runs["unknown"],
         "keys_to_load": _keys_to_load(runs),
@@ -167,6 +176,24 @@ def _facts_of_load(runs: pd.DataFrame) -> Columns:
         ],
         "filling_s": runs["filling_requests"] / runs["throughput_rps"],
     }
+
+
+def _has_further_rate(runs: pd.DataFrame) -> "pd.Series[bool]":
+    """Return which runs have a rate above the reference rate that `load = "auto"` has chosen."""
+    rates_rps = runs["arrival_rate_rps"].where(runs["peak_role"] == RATE)
+    is_further = rates_rps > rates_rps.groupby(runs["case"]).transform("min")
+    return is_further & (not named_by_suite(runs).first_rate_rps)
+
+
+def _is_client_late(runs: pd.DataFrame) -> "pd.Series[bool]":
+    """Return in which runs the clients may have held up the load. Busy clients need not have.
+
+    Closed-loop requests are never due. But a peak search has tried more client processes.
+    """
+    wait_ms = runs.get("phase_ms_client", math.nan)  # A run may have no breakdown.
+    is_punctual = wait_ms <= LATE_SHARE_MAX * runs["latency_ms_mean"]
+    has_other_limit = (runs["peak_role"] == AT) & runs["limited_by"].isin(bottleneck.RESOURCES)
+    return ~is_punctual.where(runs["arrival_rate_rps"] > 0, has_other_limit)
 
 
 def _keys_to_load(runs: pd.DataFrame) -> "pd.Series[int]":

@@ -1,15 +1,19 @@
 """The real hosts of a measurement, and how many of them fit on some machines."""
 
 import math
-from collections import Counter
 from collections.abc import Sequence
 from enum import StrEnum
-from itertools import cycle, islice
-from typing import NamedTuple
 
 import msgspec
 
-from actors.cluster.inventory import Node, client_nodes
+from actors.cluster.inventory import Node
+from experiments.runner.planning.fairness import (
+    Layout,
+    client_cores,
+    cores_needed,
+    machine_cores,
+    slowest_link_mbit_s,
+)
 from experiments.testbed import cgroups
 
 HOST_COUNTS = (3, 5, 7, 9, 11)
@@ -90,19 +94,6 @@ class Hardware(msgspec.Struct, frozen=True, kw_only=True):
         return [name for name in fields if getattr(self, name) != getattr(other, name)]
 
 
-def client_cores(hosts: int) -> int:
-    """Return the cores that clients need to saturate S-Paxos on hosts with one core each.
-
-    They use about 2 cores for 3 hosts, and 3.3 for 7. The rest is for Ray and the command.
-    """
-    return hosts // 2 + 2
-
-
-def cores_needed(hosts: int) -> int:
-    """Return the cores that hosts with one core each, and their clients, need together."""
-    return hosts + client_cores(hosts)
-
-
 def on_nodes(nodes: Sequence[Node], setup: Setup) -> Hardware | None:
     """Return the most hosts that fit on some nodes, or None if fewer than three do.
 
@@ -113,30 +104,21 @@ def on_nodes(nodes: Sequence[Node], setup: Setup) -> Hardware | None:
     if not for_hosts:
         return None
     host_cores = min(1.0, *(node.cores for node in for_hosts))
-    by_machine: dict[str, list[Node]] = {}
-    for node in nodes:
-        by_machine.setdefault(node.machine, []).append(node)
-    usable_cores = sum(map(_usable_cores, by_machine.values()))
-    layouts = {
-        hosts: _Layout.of(hosts, host_cores, nodes)
-        for hosts in HOST_COUNTS
-        if host_cores * cores_needed(hosts) <= usable_cores
-    }
+    layouts = {hosts: Layout.of(hosts, host_cores, nodes) for hosts in HOST_COUNTS}
     fitting = [hosts for hosts, layout in layouts.items() if layout.fits]
     if not fitting:
         return None
     apart = [hosts for hosts in fitting if layouts[hosts].is_apart]
     hosts_max = max(apart) if max(apart, default=0) >= PREDICTED_HOSTS else max(fitting)
     with_links = [hosts for hosts in fitting if hosts <= hosts_max and layouts[hosts].cores_apart]
-    known_links = [node.link_mbit_s for node in for_hosts if node.link_mbit_s > 0]
     return Hardware(
         setup=setup,
         hosts_max=hosts_max,
         host_cores=host_cores,
         hosts_apart_max=max(with_links, default=0),
-        link_mbit_s=min(known_links) if with_links and known_links else None,
-        machines=len(by_machine),
-        cores=sum(_machine_cores(on_machine) for on_machine in by_machine.values()),
+        link_mbit_s=slowest_link_mbit_s(nodes) if with_links else None,
+        machines=len({node.machine for node in nodes}),
+        cores=machine_cores(nodes),
         cpu_models=tuple(sorted({node.cpu_model for node in for_hosts})),
         client_actors_apart=math.ceil(layouts[with_links[-1]].cores_apart) if with_links else None,
     )
@@ -177,46 +159,3 @@ def on_test_bed(machine: Node, slowness: float) -> Hardware | None:
 def are_too_small(host_cores: float, slowness: float) -> bool:
     """Return whether idle overhead takes enough of a host's quota to bias a speedup."""
     return host_cores < QUOTA_MIN * slowness
-
-
-def _machine_cores(on_machine: Sequence[Node]) -> int:
-    return len({core for node in on_machine for core in node.core_ids})
-
-
-def _usable_cores(on_machine: Sequence[Node]) -> float:
-    """Return the cores that the nodes of one machine can keep busy together."""
-    return min(_machine_cores(on_machine), sum(node.cores for node in on_machine))
-
-
-class _Layout(NamedTuple):
-    """The worst-case placement of some hosts and their clients."""
-
-    fits: bool
-    is_apart: bool
-    """Whether no host shares its node with another, or with clients."""
-    cores_apart: float
-    """The cores for clients on nodes without hosts; 0 if hosts share nodes with each other."""
-
-    @classmethod
-    def of(cls, hosts: int, host_cores: float, nodes: Sequence[Node]) -> "_Layout":
-        # Ray spreads the hosts evenly. Assume that it first takes the nodes that clients need most.
-        for_hosts = [index for index, node in enumerate(nodes) if node.takes_hosts]
-        for_hosts.sort(key=lambda index: -nodes[index].takes_clients * nodes[index].cores)
-        hosts_on = Counter(islice(cycle(for_hosts), hosts))
-        hosts_per_node = max(hosts_on.values())
-        room_cores = min(nodes[index].with_equal_cores().cores for index in for_hosts)
-        spare_cores = {
-            index: node.cores - host_cores * hosts_on[index]
-            for index, node in enumerate(nodes)
-            if node.takes_clients
-        }
-        needed_cores = host_cores * client_cores(hosts)
-        for_clients = client_nodes(spare_cores, hosts_on, needed_cores)
-        is_apart = hosts_per_node == 1 and for_clients.isdisjoint(hosts_on)
-        fits = (
-            host_cores * hosts_per_node <= room_cores
-            and sum(spare_cores[index] for index in for_clients) >= needed_cores
-            and (is_apart or host_cores == 1)  # Only whole cores can be pinned.
-        )
-        cores_apart = sum(cores for index, cores in spare_cores.items() if index not in hosts_on)
-        return cls(fits, is_apart, cores_apart if hosts_per_node == 1 else 0.0)

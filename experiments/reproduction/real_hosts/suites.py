@@ -16,6 +16,7 @@ from experiments.reproduction.real_hosts.hardware import (
     Hardware,
     Setup,
 )
+from experiments.runner.planning.fairness import fair_settings, large_request_bytes
 from experiments.runner.planning.margins import REAL_CPU_COSTS
 from experiments.suite import Suite, parse
 from experiments.suite.measured_suites import CLIENTS, CRASHES, LINKS, REPLICAS, UNLOADED
@@ -56,11 +57,6 @@ _BATCHES_OF_CLIENTS = 6
 _REQUESTS_PER_LARGE_BATCH = 8
 _LARGE_BATCHES_IN_FLIGHT = 8
 
-_LARGE_REQUESTS_PER_S = 4000
-"""Requests are sized to fill a link at this rate or less, as far as the sizes allow."""
-
-_LARGE_REQUEST_SIZES: tuple[int, ...] = tuple(2**exponent for exponent in range(10, 17))
-
 _MBIT_S_PER_CORE = 8e3 / REAL_CPU_COSTS["cpu_ns_per_byte"]
 """What a core could send if it did nothing else."""
 
@@ -75,7 +71,7 @@ def suites_for(hardware: Hardware, *, quick: bool) -> dict[str, Suite]:
         CRASHES: _crashes(quick=quick),
     }
     common = {
-        "cores_per_host": 0 if hardware.has_quota else 1,
+        "cores_per_host": fair_settings(can_pin=not hardware.has_quota)["cores_per_host"],
         "client_actors": hardware.client_actors(min(hardware.host_counts)),
         "cooldown_s": 0.1,
         **UNPLANNED_WINDOWS,
@@ -104,15 +100,6 @@ def why_left_out(hardware: Hardware) -> dict[str, str]:
             "dominate the latency."
         )
     return reasons
-
-
-def large_request_bytes(hardware: Hardware) -> int:
-    """Return a request size that should make the links the bottleneck, rather than the CPUs."""
-    if hardware.link_mbit_s is None:
-        return max(_LARGE_REQUEST_SIZES)
-    needed_bytes = hardware.link_mbit_s * 1e6 / 8 / _LARGE_REQUESTS_PER_S
-    enough = [size for size in _LARGE_REQUEST_SIZES if size >= needed_bytes]
-    return min(enough, default=max(_LARGE_REQUEST_SIZES))
 
 
 def _peaks_by_hosts(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
@@ -159,7 +146,7 @@ def _peaks_of_links(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
     if quick:  # Use the host count of our own result, however many would fit.
         most_hosts = min(most_hosts, PREDICTED_HOSTS)
     client_actors = hardware.client_actors(most_hosts)
-    request_bytes = large_request_bytes(hardware)
+    request_bytes = large_request_bytes(hardware.link_mbit_s)
     batch_bytes = (_REQUESTS_PER_LARGE_BATCH + 1) * request_bytes  # With room for the headers.
     return {
         "description": "peak throughput vs. hosts, with large requests",
@@ -169,8 +156,7 @@ def _peaks_of_links(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
             "request_bytes": request_bytes,
             # Few large requests cost the clients little, so clients stay off the hosts' links.
             "client_actors": min(client_actors, hardware.client_actors_apart or client_actors),
-            # TCP shares a full uplink unevenly. A quorum that ran ahead would inflate the peak.
-            "lagging_replicas": "wait",
+            **fair_settings(can_pin=not hardware.has_quota),
             "window": _LARGE_BATCHES_IN_FLIGHT,
             "dissemination_window": _LARGE_BATCHES_IN_FLIGHT,
             "batch_bytes_max": batch_bytes,

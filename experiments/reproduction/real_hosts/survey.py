@@ -1,23 +1,21 @@
 """Finds the hardware for a measurement: the given cluster, or else what this machine allows."""
-# ruff: noqa: PLC0415 # Ray is slow to import, and only a cluster needs it.
 
 from collections.abc import Iterable, Sequence
 
 from actors import operating_system
-from actors.cluster.demand import Demand
-from actors.cluster.errors import ClusterError
 from actors.cluster.inventory import Node, this_node
-from actors.cluster.node_selector import NodeSelector
 from actors.notation.formatting import counted
-from experiments.errors import InputError, RunFailed
+from experiments.errors import InputError
 from experiments.reproduction.real_hosts import hardware
 from experiments.reproduction.real_hosts.hardware import HOST_COUNTS, Hardware, Setup
 from experiments.runner.on_ray.ray_address import find_cluster
+from experiments.runner.on_ray.survey import nodes_of_cluster
+from experiments.runner.planning.fairness import client_cores, cores_needed
 from experiments.runner.progress.machine_pace import least_slowness
 from experiments.suite.run_config import RunConfig
 from experiments.testbed import cgroups, network
 
-_CORES_MIN = hardware.cores_needed(min(HOST_COUNTS))
+_CORES_MIN = cores_needed(min(HOST_COUNTS))
 
 
 def find_hardware(address: str | None, hosts: int = max(HOST_COUNTS)) -> Hardware:
@@ -29,34 +27,7 @@ def find_hardware(address: str | None, hosts: int = max(HOST_COUNTS)) -> Hardwar
     cluster = find_cluster(address)
     if cluster is None:
         return _hardware_of_this_machine()
-    return _hardware_of_cluster(nodes_of_cluster(cluster, hosts))
-
-
-def nodes_of_cluster(cluster: str, hosts: int) -> list[Node]:
-    """Scale a cluster up for `hosts` hosts if possible, and return its nodes. Raise RunFailed."""
-    from actors.cluster import node_survey
-    from actors.cluster.autoscaler import NodeLease
-    from experiments.runner.on_ray.ray_connection import RayConnection
-
-    for_hosts = NodeSelector.parse(RunConfig().host_labels)
-    for_clients = NodeSelector.parse(RunConfig().client_labels)
-    demand = Demand((for_hosts,) * hosts, for_clients, hardware.client_cores(hosts), is_pinned=True)
-    lease = NodeLease()
-    with RayConnection(cluster):
-        try:
-            listed = lease.acquire(demand)
-            nodes = node_survey.describe(listed)
-        except ClusterError as error:
-            raise RunFailed(str(error)) from error
-        finally:
-            lease.release()
-    return [
-        node._replace(
-            takes_hosts=for_hosts.matches(listed[node_id].labels),
-            takes_clients=for_clients.matches(listed[node_id].labels),
-        )
-        for node_id, node in nodes.items()
-    ]
+    return _hardware_of_cluster(nodes_of_cluster(cluster, RunConfig(replicas=hosts)))
 
 
 def _hardware_of_cluster(nodes: Sequence[Node]) -> Hardware:
@@ -73,7 +44,7 @@ def _hardware_of_cluster(nodes: Sequence[Node]) -> Hardware:
         raise InputError(
             f"the cluster is too small to measure: host nodes have {for_hosts}, and client nodes "
             f"{for_clients}, on {machines}; 3 hosts need a physical core each, and their clients "
-            f"{hardware.client_cores(3)} more (proportionally less with a CPU quota)"
+            f"{client_cores(3)} more (proportionally less with a CPU quota)"
         )
     return found
 

@@ -133,6 +133,12 @@ SHORT_MEASURED_SHARE = 0.3
 REAL_TRIAL_SHARE = 0.4
 """A trial on real hosts lasts this share of a full run, because it only guides the search."""
 
+REAL_BURSTS = 12
+"""`MEASURED_BURSTS` on real hosts, whose noise would hide a finer resolution."""
+
+REAL_PEAK_DURATION_S = 5.0
+"""A peak on real hosts is measured for at least this long, which evens out brief disturbances."""
+
 REAL_WARMUP_S_MIN = 1.0
 """The shortest warm-up on Ray, where processes are slow at first."""
 
@@ -144,6 +150,9 @@ TRIALS_MEAN = 1.4
 
 SIMULATION_S_MAX = 300.0
 """No run is planned whose simulation is expected to take more CPU time than this."""
+
+CORRECTED_LENGTH_FACTOR_MAX = 5
+"""A correction makes a run at most this many times as long. Beyond that, the user decides."""
 
 UNTIL_STEADY_CPU_S_MAX = 15.0
 """A run without `duration_s` ends once its expected CPU time reaches this."""

@@ -16,6 +16,9 @@ from experiments.suite.run_config import WINDOWS, RunConfig
 CURVE_SHARES = (0.6, 0.8, 0.9)
 """The further rates of a whole curve, as shares of a peak."""
 
+NEAR_PEAK_SHARE = 0.7
+"""A rate from this share of the peak is near it. It lies between two of the `CURVE_SHARES`."""
+
 MERGE_FACTOR = 1.05
 """Rates that differ by less than this factor are merged."""
 
@@ -63,6 +66,16 @@ def at_rate(peak: RunConfig, peak_rps: float, rate_rps: float) -> RunConfig:
     in_flight_max = margins.SPARE_CLIENTS_LATENCIES * min(rate_rps, peak_rps) * unloaded_s
     pool = {"clients": max(peak.clients, round_up(in_flight_max))}
     return sizing.change(config, {**pool, **_times_s(config, peak_rps, latency_s)})
+
+
+def with_windows_near_peak(config: RunConfig, peak: RunConfig, peak_rps: float) -> RunConfig:
+    """Give an open loop near the peak the peak's windows, which are known to sustain its rate.
+
+    Pilots know neither the links nor the speed of unmodelled hosts.
+    """
+    if config.arrival_rate_rps < NEAR_PEAK_SHARE * peak_rps:
+        return config
+    return replace(config, planned="", **{key: getattr(peak, key) for key in WINDOWS})
 
 
 def _times_s(config: RunConfig, peak_rps: float, latency_s: float) -> dict[str, float]:

@@ -26,8 +26,9 @@ from experiments.model.capacity import (
     request_bytes_in_batch,
 )
 from experiments.runner.planning import margins, simulation_cost
+from experiments.runner.planning.method import DEFAULT_METHOD, Method
 from experiments.runner.planning.path import longest_round_trip_s, request_path, sync_s
-from experiments.schema.peak_roles import TRIAL
+from experiments.schema.peak_roles import AT, TRIAL
 from experiments.suite.run_config import (
     BIN_S,
     ENVELOPE_BYTES,
@@ -42,8 +43,13 @@ from experiments.suite.run_config import (
 class Sizing:
     """Changes the `free` settings of one point of a suite, and estimates what it can achieve."""
 
-    def __init__(self, point: RunConfig, free: Collection[str]) -> None:
+    def __init__(
+        self, point: RunConfig, free: Collection[str], method: Method = DEFAULT_METHOD
+    ) -> None:
         self.free = free
+        self._survey = (
+            None if point.is_modelled else method.survey
+        )  # Modelled actors may share CPUs.
         self.batch_settings = batch_settings(point)
         """The names of the settings that limit the batches of the point's protocol."""
         self.has_batches = find_protocol(point.protocol).batches_requests
@@ -51,12 +57,16 @@ class Sizing:
             point.is_modelled or point.backend == "simulation" or is_system(point.protocol)
         )
         """Whether a protocol runs on hosts whose limits only its trials can show."""
+        self.checks_real_hosts = self.has_real_hosts and method.checks_peaks
         self._capacities: dict[WorkloadConfig, float] = {}
 
     def change(self, config: RunConfig, changes: Mapping[str, Value]) -> RunConfig:
         """Return `config` with the changes to free settings, each clipped to its range."""
         allowed = {key: in_range(key, value) for key, value in changes.items() if key in self.free}
         changed = replace(config, **allowed)
+        if "client_actors" in allowed and self._survey:
+            actors = min(changed.client_actors, self._survey.client_actors_max)
+            changed = replace(changed, client_actors=actors)
         if "clients" in allowed:
             clients = min(changed.clients, CLIENTS_MAX // changed.group_count)
             changed = replace(changed, clients=max(clients, changed.client_actors))
@@ -116,11 +126,14 @@ class Sizing:
         warmup_s = margins.WARMUP_LATENCIES * latency_s
         batched_requests = self.requests_per_batch(config) * self.batch_settings.hosts
         requests_per_burst = min(config.clients, batched_requests)
-        requests = max(margins.MEASURED_BURSTS * requests_per_burst, margins.MEASURED_REQUESTS)
+        bursts = margins.REAL_BURSTS if self.checks_real_hosts else margins.MEASURED_BURSTS
+        requests = max(bursts * requests_per_burst, margins.MEASURED_REQUESTS)
         duration_s = max(margins.MEASURED_LATENCIES * latency_s, requests / rate_rps)
         if self.has_real_hosts and config.peak_role == TRIAL:
             warmup_s *= margins.REAL_TRIAL_SHARE
             duration_s *= margins.REAL_TRIAL_SHARE
+        elif self.checks_real_hosts and config.peak_role == AT:
+            duration_s = max(duration_s, margins.REAL_PEAK_DURATION_S)
         warmup_s += filling_requests(config) / rate_rps
         is_simulated = config.backend == "simulation"
         shortest_s = BIN_S if is_simulated else margins.REAL_WARMUP_S_MIN

@@ -1,11 +1,14 @@
 """The plan of `load = "auto"`: find each peak, then offer all protocols the same request rates.
 
-The rates are a function of the trials alone. So they stay the same when the suite resumes, or gets
-more repeats.
+The steps are the peaks, the reference rate, and the other rates in ascending order. A protocol's
+curve ends at its first overload. The rates are a function of the first run at each peak, so they
+stay the same when the suite resumes, or gets more repeats.
 """
 
 import math
+import statistics
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import chain, zip_longest
 
 from msgspec.structs import replace
 
@@ -30,11 +33,14 @@ class EqualLoadPlan(PeakPlan):
         self._asked = suite
         self._open_loops = self._forecast_open_loops() if self.ready() else []
 
+    def steps(self) -> list[list[RunConfig]]:
+        """Return the peaks so far and, once all are known, the n-th rate of each curve."""
+        curves = () if self.ready() else self._curves()
+        return super().steps() + [list(filter(None, step)) for step in zip_longest(*curves)]
+
     def suite_at_peaks(self) -> Suite:
-        """Return the suite with the peaks so far and, once all are known, the open loops."""
-        at_peaks = super().suite_at_peaks()
-        open_loops = () if self.ready() else self._open_loop_points()
-        return with_points(self._asked, [*at_peaks.points(), *open_loops])
+        """Return the suite that the user asked for, with the points of all `steps`."""
+        return with_points(self._asked, chain(*self.steps()))
 
     def tell(self, run: RunSpec, row: Run) -> None:
         """Record a trial. The end of the last search fixes the rates."""
@@ -49,12 +55,12 @@ class EqualLoadPlan(PeakPlan):
     def _forecast_open_loops(self) -> list[Forecast]:
         return [
             Forecast(run_of(self.suite, point, repeat), may_grow=True, may_be_stored=True)
-            for point in self._open_loop_points()
+            for point in chain(*self._curves())
             for repeat in range(self.suite.repeats)
         ]
 
-    def _open_loop_points(self) -> Iterator[RunConfig]:
-        """Yield the open loops of all searches, except those that have failed."""
+    def _curves(self) -> Iterator[list[RunConfig]]:
+        """Yield the open loops of each search, unless it has failed."""
         peaks_rps = {search: _expected_peak_rps(search) for search in self.searches}
         found = {search: rps for search, rps in peaks_rps.items() if not math.isnan(rps)}
         if not found:
@@ -62,8 +68,10 @@ class EqualLoadPlan(PeakPlan):
         automatic = self._automatic_rates_rps(list(found.values()))
         for (search, peak_rps), rates_rps in zip(found.items(), automatic, strict=True):
             given = [float(rate) for rate in self._asked.values_of(_RATE, search.peak.case) if rate]
-            for rate_rps in given or rates_rps:
-                yield search.at_rate(peak_rps, rate_rps)
+            if given:
+                yield [search.at_rate(peak_rps, rate_rps) for rate_rps in given]
+            else:
+                yield list(_up_to_overload(search, peak_rps, rates_rps))
 
     def _automatic_rates_rps(self, peaks_rps: Sequence[float]) -> list[list[float]]:
         """Return the rates for each peak: a whole curve if only the protocol varies."""
@@ -73,8 +81,22 @@ class EqualLoadPlan(PeakPlan):
         return [[reference_rps, *rates_rps] for rates_rps in curve_rates_rps(peaks_rps)]
 
 
+def _up_to_overload(
+    search: Search, peak_rps: float, rates_rps: Sequence[float]
+) -> Iterator[RunConfig]:
+    """Yield the open loop at each ascending rate, until one is overloaded or above the peak."""
+    repeats_rps = [row["throughput_rps"] for row in search.valid_rows(search.peak)]
+    shown_peak_rps = statistics.median(repeats_rps or [math.inf])
+    for rate_rps in rates_rps:
+        if rate_rps > shown_peak_rps:  # The first repeat of the peak was an outlier.
+            return
+        yield (point := search.at_rate(peak_rps, rate_rps))
+        if any(row["overloaded"] > 0 for row in search.valid_rows(point)):
+            return
+
+
 def _expected_peak_rps(search: Search) -> float:
-    """Return the best throughput of a search or, before its first trial, a guess."""
+    """Return the peak of a search or, before its first trial, a guess."""
     if search.trials:
         return search.peak_rps
     return expected_load(search.peak).rate_rps if search.peak.is_modelled else margins.SYSTEM_RPS

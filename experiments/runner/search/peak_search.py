@@ -8,18 +8,22 @@ When all searches have ended, the suite becomes an ordinary one, whose points ha
 were found (`suite_at_peaks`). Its repeats and its precision apply only to these points. Beside the
 peak, they include *lower loads*: fewer clients with their own windows, for a curve.
 The setting `peak_role` marks a run as a `TRIAL`, as `AT` the peak, or as below it.
+Each point is the latest attempt of its `corrections`.
 """
 
 import math
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import lru_cache
+from itertools import chain
 
 from msgspec.structs import asdict, replace
 
 from experiments.runner.plan import Forecast, Plan
 from experiments.runner.planning import margins
+from experiments.runner.planning.method import Method
 from experiments.runner.planning.simulation_cost import run_s
+from experiments.runner.search.corrections import Corrections
 from experiments.runner.search.peak_settings import PeakSettings, Trial, best_rps
 from experiments.runner.search.stored_searches import StoredSearches, prefer_stored
 from experiments.schema.peak_roles import AT, TRIAL
@@ -50,15 +54,18 @@ class Search:
         self._settings = settings
         self._loads = loads
         self._stored = StoredSearches(suite, [])
+        self._corrections = Corrections(suite, {})
         self.trials: list[Trial] = []
         self.next: RunSpec | None = None
         """The trial that runs next or is under way; None when the search has ended."""
         self._plan_next_trial()
 
-    def resume(self, rows: Mapping[str, Run], stored: StoredSearches) -> None:
+    def resume(
+        self, rows: Mapping[str, Run], stored: StoredSearches, corrections: Corrections
+    ) -> None:
         """Replay the stored trials, before any new trial."""
         assert self.next is not None
-        self._stored = stored
+        self._stored, self._corrections = stored, corrections
         first_trial = self.next.config
         self._replay(rows)
         replayed = {row["run_id"] for _, row in self.trials}
@@ -87,6 +94,11 @@ class Search:
 
     @property
     def peak(self) -> RunConfig:
+        """The settings of the peak so far, with their corrections."""
+        return self._corrected(self._chosen)
+
+    @property
+    def _chosen(self) -> RunConfig:
         """The settings of the best trial so far or, before any, of the first."""
         if not self.trials:
             assert self.next is not None
@@ -95,25 +107,49 @@ class Search:
 
     @property
     def peak_rps(self) -> float:
-        """The throughput of the best trial so far; nan if none was valid."""
-        return best_rps(self.trials)
+        """The throughput of the first run at the peak, or else of the best trial; maybe nan.
+
+        The best of several short trials is biased upwards. Further repeats do not count, so that
+        adding some changes no rate.
+        """
+        confirmed = next(self._corrections.valid_rows(self.peak), None)
+        return (confirmed and confirmed["throughput_rps"]) or best_rps(self.trials)
+
+    def valid_rows(self, point: RunConfig) -> list[Run]:
+        """Return the checked runs of one of its points. Older suites check none."""
+        return list(self._corrections.valid_rows(point))
+
+    def _corrected(self, point: RunConfig) -> RunConfig:
+        return self._corrections.latest(point, self._settings.corrected)
 
     def points(self) -> Iterator[RunConfig]:
         """Yield the lower loads and then the peak, once the search has ended."""
-        peak = self.peak
+        peak = self._chosen
         rates = [row["throughput_rps"] for _, row in self.trials if is_valid_run(row)]
         most_rps = max(rates, default=math.nan)
         lower_loads = self._settings.lower_loads(peak, most_rps, self._suite.loads_below_peak)
         below = _with_own_windows(peak) if self._suite.rules.plans_below_peak else peak
         stored = self._stored.lower_loads(below)
         for clients in sorted({*prefer_stored(lower_loads, stored), *self._loads} - {peak.clients}):
-            yield stored.get(clients) or self._settings.below(below, most_rps, clients)
-        yield peak
+            point = stored.get(clients) or self._settings.below(below, most_rps, clients)
+            yield self._corrected(point)
+        yield self.peak
 
     def at_rate(self, peak_rps: float, rate_rps: float) -> RunConfig:
         """Return the settings of an open loop with the design of the `peak`."""
         is_precise = self._suite.precision > 0
-        return self._settings.at_rate(self.peak, peak_rps, rate_rps, is_precise=is_precise)
+        point = self._settings.at_rate(self.peak, peak_rps, rate_rps, is_precise=is_precise)
+        return self._corrected(point)
+
+    def urgency(self) -> float:
+        """Return the priority of the `next` trial.
+
+        A long simulation would leave cores idle if it started last. Live trials take turns, so that
+        a drifting machine favours no protocol.
+        """
+        assert self.next is not None
+        config = self.next.config
+        return run_s(config) if config.backend == "simulation" else -len(self.trials)
 
     def forecast(self) -> Forecast:
         """Return the next trial, which also stands for later trials and the runs of `points`."""
@@ -163,9 +199,9 @@ class PeakPlan(Plan):
     def __init__(self, suite: Suite, rows: Mapping[str, Run]) -> None:
         self.suite = suite
         self.searches = list(_create_searches(suite))
-        stored = StoredSearches(suite, rows.values())
+        stored, corrections = StoredSearches(suite, rows.values()), Corrections(suite, rows)
         for search in self.searches:
-            search.resume(rows, stored)
+            search.resume(rows, stored, corrections)
         self._under_way: dict[str, Search] = {}
         self.next_stage: list[Forecast] = []
         """The runs that are known to follow the trials."""
@@ -174,29 +210,33 @@ class PeakPlan(Plan):
         """Return the next trial of each search that has not ended."""
         return [search.next for search in self.searches if search.next is not None]
 
-    def suite_at_peaks(self) -> Suite:
-        """Return the suite with the points that the finished searches have found.
+    def steps(self) -> list[list[RunConfig]]:
+        """Return the points of the finished searches, in groups that depend only on earlier ones.
 
         Points with faults have no search, and stay as they are.
         """
         finished = [search for search in self.searches if search.next is None]
         found_points = [point for search in finished for point in search.points()]
-        with_faults = [point for point in self.suite.points() if point.faults]
-        return with_points(self.suite, found_points + with_faults)
+        return [found_points + [point for point in self.suite.points() if point.faults]]
+
+    def suite_at_peaks(self) -> Suite:
+        """Return the suite with the points of all `steps`."""
+        return with_points(self.suite, chain(*self.steps()))
 
     def ask(self, backends: Collection[str]) -> RunSpec | None:
-        """Hand out the longest pending trial, which would leave cores idle if it started last."""
-        waiting = {
-            trial: search
+        """Hand out the most urgent pending trial."""
+        waiting = [
+            search
             for search in self.searches
             if (trial := search.next) and trial.run_id not in self._under_way
             if trial.config.backend in backends
-        }
+        ]
         if not waiting:
             return None
-        longest = max(waiting, key=lambda trial: run_s(trial.config))
-        self._under_way[longest.run_id] = waiting[longest]
-        return longest
+        search = max(waiting, key=Search.urgency)
+        assert search.next is not None
+        self._under_way[search.next.run_id] = search
+        return search.next
 
     def tell(self, run: RunSpec, row: Run) -> None:
         """Let the search of this trial choose its next trial, or end."""
@@ -224,7 +264,8 @@ def _create_searches(suite: Suite) -> Iterator[Search]:
             key = without_clients, fixed_keys
             client_counts_by_point.setdefault(key, []).append(point.clients)
     for (point, fixed_keys), client_counts in client_counts_by_point.items():
-        settings = _cached_settings(replace(point, clients=max(client_counts)), fixed_keys)
+        asked = replace(point, clients=max(client_counts))
+        settings = _cached_settings(asked, fixed_keys, Method.of(suite))
         asked_loads = client_counts if "clients" in fixed_keys else []
         yield Search(suite, settings, asked_loads)
 
@@ -237,9 +278,10 @@ def _repeats_a_trial(run: RunSpec) -> bool:
     return run.config.peak_role == AT and run.config.backend == "simulation" and not run.repeat
 
 
-def copy_trials(suite: Suite, runs: Iterable[RunSpec], results: ResultsWriter) -> None:
-    """Store a trial's result for each run that would only simulate that trial again."""
+def copy_trials(suite: Suite, runs: Iterable[RunSpec], results: ResultsWriter) -> bool:
+    """Store a trial's result for each run that would only repeat it; return whether any did."""
     rows = results.rows()
+    has_copied = False
     for run in filter(_repeats_a_trial, runs):
         trial = rows.get(run_of(suite, replace(run.config, peak_role=TRIAL)).run_id)
         if trial is not None and trial["outcome"] == OK:
@@ -249,3 +291,5 @@ def copy_trials(suite: Suite, runs: Iterable[RunSpec], results: ResultsWriter) -
                     for name in digests_of(trial["checksums"])
                 }
                 results.save_run(trial | {"run_id": run.run_id, "peak_role": AT}, tables)
+                has_copied = True
+    return has_copied

@@ -3,7 +3,9 @@
 The first trial is the planner's guess. A trial's results name its bottleneck, such as too few
 clients or a full window. The next trial takes a *step* from the most promising trial so far: it
 changes the setting that should remove this bottleneck. The search ends near the capacity, or when
-steps stop helping. Real hosts have no computed capacity, so there it ends at a saturated resource.
+steps stop helping. Real hosts have no computed capacity, so there it ends when a step gains nothing
+at a saturated resource. An event loop that batches is busy at almost any load, so the step from a
+busy CPU raises the clients and the batch size together.
 Simulated hosts without limits have no peak, so there it ends when the client count is the only
 bottleneck.
 
@@ -16,7 +18,7 @@ its stored trials. The setting `peak_role` marks a run as a trial, as at the pea
 
 import math
 from collections.abc import Callable, Collection, Iterator, Sequence
-from functools import cached_property
+from functools import cached_property, partial
 from typing import assert_never
 
 import numpy as np
@@ -25,9 +27,14 @@ from msgspec.structs import replace
 from actors.protocols.traits import Trait
 from actors.systems.registry import is_system
 from experiments.analysis.estimates.speedups import exceeds_capacity
+from experiments.analysis.warnings.fixes import Change
+from experiments.metrics.bottlenecks.detection import REAL_SATURATED_SHARE
 from experiments.metrics.measurement_window import measured_window
+from experiments.model.capacity import LARGE_BATCH_BYTES
 from experiments.runner.planning import rates
-from experiments.runner.planning.margins import SPEEDUP_MIN
+from experiments.runner.planning.fairness import fair_settings
+from experiments.runner.planning.margins import CORRECTED_LENGTH_FACTOR_MAX, SPEEDUP_MIN
+from experiments.runner.planning.method import DEFAULT_METHOD, Method
 from experiments.runner.planning.peak import first_guess
 from experiments.runner.planning.sizing import Sizing, is_affordable, round_up
 from experiments.schema.bottleneck import LINKS, Cause, cause_of, is_peak
@@ -35,6 +42,7 @@ from experiments.schema.peak_roles import AT, BELOW, TRIAL, clients_first
 from experiments.schema.rows import Run
 from experiments.schema.validity import OK, is_valid_run
 from experiments.suite import SHOWN_CHOICES
+from experiments.suite.definition import without_keys
 from experiments.suite.run_config import (
     SYSTEM_SETTINGS,
     RunConfig,
@@ -69,10 +77,19 @@ _FULL_BATCH_SHARE = 0.8
 _REAL_STEP_FACTOR_MIN = 4.0
 """A real CPU gains slowly from larger batches, and each trial takes real time."""
 
+_REAL_LATENCY_S_MAX = 1.0
+"""Busy real hosts get clients for at most this latency, at which batches are amply large."""
+
+_REAL_GROWTH_MIN = 1.5
+"""With a smaller step, noise would decide between two trials."""
+
 _STEP_FACTOR_MIN = 2.0
 _STEP_FACTOR_MAX = 16.0
 _STEP_FACTOR_IF_IDLE = 4.0
 """The factor of a step if the trial shows no utilization to compute it from."""
+
+_OF_BUSY_LOOPS = (Cause.CPU, Cause.MACHINE, Cause.CLIENT_ACTOR, Cause.LAGGING_FOLLOWER)
+"""The causes that real event loops show far below their peak, because they make smaller batches."""
 
 Trial = tuple[RunConfig, Run]
 """The settings of a run, and its results."""
@@ -84,7 +101,9 @@ Step = Callable[[RunConfig, float], Iterator[RunConfig]]
 class PeakSettings:
     """Chooses the settings for the peak of one point. Those named in `fixed` stay as `asked`."""
 
-    def __init__(self, asked: RunConfig, fixed: Collection[str]) -> None:
+    def __init__(
+        self, asked: RunConfig, fixed: Collection[str], method: Method = DEFAULT_METHOD
+    ) -> None:
         tunable = _TUNED_FOR_SYSTEMS if is_system(asked.protocol) else TUNED
         free = [key for key in tunable if key not in fixed]
         # With regions, the number of client actors decides in which regions there are clients.
@@ -92,9 +111,13 @@ class PeakSettings:
             free.remove("client_actors")
         if not has_peak(asked):  # Any further client would raise the throughput.
             free = [key for key in free if key not in ("clients", "client_actors")]
-        self._asked = replace(asked, tuned=" ".join(free))
+        self._sizing = Sizing(asked, free, method)
+        fair = {}
+        if method.is_fair and self._sizing.has_real_hosts:
+            can_pin = method.survey is not None and method.survey.can_pin
+            fair = without_keys(fixed, fair_settings(can_pin=can_pin))
+        self._asked = _with_accepted(replace(asked, tuned=" ".join([*free, *fair])), fair)
         self._trial_length = asked.run_length if "run_length" in fixed else "fixed"
-        self._sizing = Sizing(asked, free)
         self._batch_settings = self._sizing.batch_settings
         self._speedup_min = REAL_SPEEDUP_MIN if self._sizing.has_real_hosts else SPEEDUP_MIN
 
@@ -134,6 +157,8 @@ class PeakSettings:
         # Real hosts have no computed capacity, so only a further step shows that they have no room.
         if stalls:
             return is_peak(row) or cause in (Cause.MACHINE, Cause.CLIENT_LINK)
+        if self._sizing.checks_real_hosts:
+            return False
         full_bytes = _FULL_BATCH_SHARE * getattr(config, self._batch_settings.size)
         is_cpu_used_up = cause is Cause.CPU and row["busiest_share"] >= REACHED_SHARE
         return is_cpu_used_up and row["batch_bytes_mean"] >= full_bytes
@@ -186,7 +211,18 @@ class PeakSettings:
     ) -> RunConfig:
         """Return the settings of an open loop with the design of the peak."""
         config = rates.at_rate(peak, peak_rps, rate_rps)
+        if self._sizing.checks_real_hosts:
+            config = rates.with_windows_near_peak(config, peak, peak_rps)
         return self._lengthen(config) if is_precise else config
+
+    def corrected(self, config: RunConfig, change: Change) -> RunConfig | None:
+        """Return a point with its free settings changed; None if that is impossible or too slow."""
+        if config.peak_role == BELOW:  # The client count is what it measures.
+            change = without_keys(["clients"], change)
+        changed = self._sizing.change(config, change)
+        is_short = changed.load_s <= CORRECTED_LENGTH_FACTOR_MAX * config.load_s
+        can_run = is_short and is_affordable(changed) and not any(conflicts(changed))
+        return changed if can_run and changed != config else None
 
     def _lengthen(self, config: RunConfig) -> RunConfig:
         """Allow four times the warm-up and the duration, which a precision may need."""
@@ -210,7 +246,10 @@ class PeakSettings:
         # four times as long. By Little's law, the throughput is then clients / latency.
         expected_rps = row["throughput_rps"] or config.clients / (4 * config.load_s)
         config = replace(config, dilation=row["dilation"])
-        for step in self._steps_for_bottleneck(row):
+        steps = self._steps_for_bottleneck(row)
+        if self._sizing.checks_real_hosts and cause_of(row) in _OF_BUSY_LOOPS:
+            steps = (partial(self._more_of_everything, row), self._other_options)
+        for step in steps:
             for changed in step(config, factor):
                 yield self._sizing.fit_to_load(changed, expected_rps)
 
@@ -259,6 +298,22 @@ class PeakSettings:
     def _more_clients(self, config: RunConfig, factor: float) -> Iterator[RunConfig]:
         yield self._sizing.change(config, {"clients": round_up(config.clients * factor)})
 
+    def _more_of_everything(
+        self, row: Run, config: RunConfig, factor: float
+    ) -> Iterator[RunConfig]:
+        """Raise the clients and the batch size together, and relieve a busy client actor."""
+        if row["cpu_cores_busiest_client_actor"] >= REAL_SATURATED_SHARE:
+            config = next(self._more_client_actors(config, factor))
+        factor = min(factor, _REAL_LATENCY_S_MAX * row["throughput_rps"] / config.clients)
+        if factor < _REAL_GROWTH_MIN:
+            yield config
+            return
+        if self._sizing.has_batches:
+            size_bytes = getattr(config, self._batch_settings.size)
+            larger_bytes = min(2 ** round(math.log2(factor * size_bytes)), LARGE_BATCH_BYTES)
+            config = self._sizing.change(config, {self._batch_settings.size: larger_bytes})
+        yield from self._more_clients(config, factor)
+
     def _fewer_clients(self, config: RunConfig, _: float) -> Iterator[RunConfig]:
         yield self._sizing.change(config, {"clients": round_up(config.clients / 2)})
 
@@ -295,6 +350,14 @@ class PeakSettings:
         growth = getattr(changed, key) / getattr(config, key)
         if growth > 1:
             yield from self._more_clients(changed, growth)
+
+
+def _with_accepted(config: RunConfig, defaults: Change) -> RunConfig:
+    """Apply each default that the protocol and the other settings accept."""
+    for key, value in defaults.items():
+        if not any(conflicts(changed := replace(config, **{key: value}))):
+            config = changed
+    return config
 
 
 def _trial_key(config: RunConfig) -> tuple[object, ...]:

@@ -44,7 +44,7 @@ class StoredSearches:
     def lower_loads(self, peak: RunConfig) -> dict[int, RunConfig]:
         """Return the lower loads that were derived from these settings, by client count."""
         below = replace(peak, peak_role=BELOW)
-        loads = {}
+        loads: dict[int, RunConfig] = {}
         for row in self._rows.get(_without_choices(below), ()):
             config = replace(
                 below,
@@ -53,7 +53,7 @@ class StoredSearches:
                 duration_s=row["duration_s"],
             )
             if self._is_run_of(config, row):
-                loads[config.clients] = config
+                loads.setdefault(config.clients, config)  # Later ones are its corrections.
         return loads
 
     def _is_run_of(self, config: RunConfig, row: Run) -> bool:

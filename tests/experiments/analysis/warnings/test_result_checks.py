@@ -664,3 +664,12 @@ def test_a_verdict_on_an_external_system_says_why_it_may_miss_violations(
     exact = {"service": "kv", "kv_writes": "put", "linearizability_checked": 1.0, "unknown": 0}
     found = rules(SINGLE.assign(system_version="1", **(exact | settings))).get("weak-verdict")
     assert reason in found if reason else found is None
+
+
+@pytest.mark.parametrize(("wait_share", "is_reported"), [(0.05, False), (0.3, True)])
+def test_a_busy_open_loop_client_is_judged_by_how_late_it_sends(
+    wait_share: float, is_reported: bool
+) -> None:
+    wait_ms = wait_share * OPEN["latency_ms_mean"]
+    busy = judged(OPEN, cpu_cores_busiest_client_actor=0.95, phase_ms_client=wait_ms)
+    assert ("saturated-client-actor" in rules(busy)) == is_reported

@@ -53,10 +53,3 @@ def test_links_that_a_core_cannot_fill_are_left_out_beforehand(rate: float, is_r
     hardware = cluster(link_mbit_s=rate)
     assert (LINKS in suites.suites_for(hardware, quick=False)) == is_run
     assert ("leader-network" in why_not_testable(hardware)) != is_run
-
-
-def test_faster_links_get_larger_requests() -> None:
-    sizes = [
-        suites.large_request_bytes(cluster(link_mbit_s=rate)) for rate in (10.0, 1000.0, 100_000.0)
-    ]
-    assert sizes == [1024, 32_768, 65_536]

@@ -195,35 +195,51 @@ def test_hosts_without_limits_keep_their_clients_and_lose_their_other_limits(
     assert tuned["throughput_rps"] > 1.5 * fixed["throughput_rps"]
 
 
-def _trials_on_real_hosts(limit: str, half_speed_clients: int) -> tuple[list[int], RunConfig]:
-    """Return the clients of each trial and the peak, on hosts that gain from larger batches."""
+def _trials_on_real_hosts(
+    limit: str, half_speed_clients: int, client_cores: float = 0.5, **top_level: object
+) -> tuple[list[RunConfig], RunConfig]:
+    """Return the trials and the peak, on hosts that gain from larger batches."""
     base = {"protocol": "jpaxos", "request_bytes": 20}
-    suite = parse({"name": "real", "peak": True, "loads_below_peak": 0, "base": base})
+    suite = parse({"name": "real", "peak": True, "loads_below_peak": 0, "base": base, **top_level})
     (search,) = PeakPlan(suite, {}).searches
     while search.next:
         clients = search.next.config.clients
         row = {"outcome": "ok", "safety": "ok", "capacity_rps": math.nan, "dilation": 1.0}
-        row |= {"throughput_rps": 20_000 * clients / (clients + half_speed_clients)}
+        row |= {"throughput_rps": 200_000 * clients / (clients + half_speed_clients)}
         row |= {"limited_by": limit, "busiest_share": 1.0, "batch_loss_share": math.nan}
         row["busiest_resource"] = f"{limit} of the leader"
+        row["cpu_cores_busiest_client_actor"] = client_cores
         search.add(row | {"batch_bytes_mean": 3.5 * clients})
     (peak,) = search.points()
-    assert all(
-        config.load_s < peak.load_s for config, _ in search.trials if config.clients == peak.clients
-    )
-    return [config.clients for config, _ in search.trials], peak
+    return [config for config, _ in search.trials], peak
 
 
-@pytest.mark.parametrize(
-    ("limit", "half_speed_clients", "trials"),
-    [("uplink", 10, 2), ("CPU", 10, 2), ("machine", 10, 2), ("CPU", 4000, 2)],
-)
-def test_a_search_on_real_hosts_ends_soon_after_they_are_saturated(
-    limit: str, half_speed_clients: int, trials: int
-) -> None:
-    tried, peak = _trials_on_real_hosts(limit, half_speed_clients)
-    assert len(tried) == trials
-    assert peak.clients == (tried[0] if half_speed_clients < 100 else tried[-1])
+@pytest.mark.parametrize("limit", ["uplink", "CPU", "machine"])
+def test_a_search_on_real_hosts_ends_soon_after_they_are_saturated(limit: str) -> None:
+    (first, _), peak = _trials_on_real_hosts(limit, half_speed_clients=10)
+    assert peak.clients == first.clients
+    assert first.load_s < peak.load_s
+
+
+def test_a_busy_cpu_gets_more_clients_and_larger_batches_until_that_gains_nothing() -> None:
+    trials, peak = _trials_on_real_hosts("CPU", half_speed_clients=4000)
+    assert [each.clients for each in trials] == [4000, 16_000, 64_000, 190_000]
+    assert [each.batch_bytes_max for each in trials] == [65_507, 1 << 18, 1 << 20, 1 << 20]
+    assert peak.clients == 190_000, "they give a latency of about 1 s"
+
+
+def test_a_search_of_release_1_0_still_ends_at_a_busy_cpu_with_full_batches() -> None:
+    trials, _ = _trials_on_real_hosts("CPU", half_speed_clients=4000, revision=6)
+    assert [(each.clients, each.batch_bytes_max) for each in trials] == [
+        (4000, 65_507),
+        (16_000, 65_507),
+    ]
+
+
+def test_busy_clients_get_more_actors_as_far_as_the_nodes_have_cores() -> None:
+    survey = {"can_pin": True, "client_actors_max": 3}
+    trials, _ = _trials_on_real_hosts("CPU", 4000, client_cores=1.0, survey=survey)
+    assert [each.client_actors for each in trials] == [1, 2, 3, 3]
 
 
 @settings(max_examples=5, derandomize=True, deadline=None)

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 import pytest
 
 from experiments.runner.planning import margins
-from experiments.runner.search import peak_search
+from experiments.runner.search import corrections, peak_search
 from experiments.runner.search.peak_search import PeakPlan
 from experiments.runner.search.stored_searches import prefer_stored
 from experiments.schema.rows import Run
@@ -45,6 +45,7 @@ def other_margins(stored: dict[str, Run], monkeypatch: pytest.MonkeyPatch) -> It
     monkeypatch.setattr(margins, "WINDOW_FACTOR", 3.0)
     monkeypatch.setattr(margins, "MEASURED_LATENCIES", 300)
     monkeypatch.setattr(margins, "SERVICE_TIME_FACTOR", 1)
+    monkeypatch.setattr(corrections, "CORRECTIONS_MAX", 0)  # The lower loads' results are made up.
     peak_search._cached_settings.cache_clear()
     assert not ids(PeakPlan(suite_with(), {}).ready()) & stored.keys()
     yield

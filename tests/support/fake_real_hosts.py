@@ -1,0 +1,65 @@
+"""Made-up unmodelled hosts, whose CPU is always busy, and which gain from larger batches."""
+
+from collections.abc import Callable
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+import paxoscope
+from actors.cluster.inventory import Node
+from actors.protocols.clients.latency_histogram import buckets_of
+from experiments.metrics.run_result import RunResult
+from experiments.model.capacity import batch_settings
+from experiments.runner.on_ray import survey
+from experiments.suite.run_config import BIN_S, RunConfig
+from tests.support.fake_backend import FakeBackend, measured, use_fake_backends
+
+PEAKS_RPS = {"jpaxos": 50_000, "spaxos": 100_000}
+
+Behave = Callable[[RunConfig], RunResult]
+
+
+def capacity_rps(config: RunConfig) -> float:
+    """Return a throughput that needs both many clients and large batches."""
+    batch_bytes = getattr(config, batch_settings(config).size)
+    batch_requests = min(config.clients / 4, batch_bytes / config.request_bytes)
+    return PEAKS_RPS[config.protocol] * batch_requests / (batch_requests + 100)
+
+
+def served(config: RunConfig, rate_rps: float | None = None, **timeline: float) -> RunResult:
+    """Return a run that reaches `rate_rps`, by default the capacity or the offered rate."""
+    if rate_rps is None:
+        rate_rps = min(capacity_rps(config), config.arrival_rate_rps or np.inf)
+    latency_s = 0.002 if config.arrival_rate_rps else config.clients / rate_rps
+    completed = round(rate_rps * BIN_S)
+    result = measured(config)
+    replies, histogram = result.tables["timeline"], result.tables["latency"]
+    replies["completed"], replies["latency_ms_sum"] = completed, 1e3 * latency_s * completed
+    replies["outstanding"] = round(rate_rps * latency_s)
+    histogram["count"], histogram["bucket"] = completed, buckets_of(np.array([latency_s]))[0]
+    result.tables["counters"]["cpu_s"] = 0.99 * BIN_S
+    for column, value in timeline.items():
+        replies[column] = value
+    return result
+
+
+class FakeRealHosts:
+    """Runs suites into one folder, on a machine with `cores`. `ran` has the last command's runs."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch, folder: Path) -> None:
+        self.folder = folder
+        self.node = Node("machine", frozenset(range(8)), np.inf, "CPU")
+        self.behave: Behave = served
+        self.ran: list[RunConfig] = []
+        monkeypatch.setattr(survey, "this_node", lambda: self.node)
+        monkeypatch.setattr(survey, "connected_cluster", lambda: None)
+        use_fake_backends(monkeypatch, lambda _: FakeBackend(self._run))
+
+    def run(self, suite: str = "real_hosts", **settings) -> paxoscope.Results:
+        self.ran = []
+        return paxoscope.run(suite, out=self.folder, address="local", **settings)
+
+    def _run(self, config: RunConfig) -> RunResult:
+        self.ran.append(config)
+        return self.behave(config)
