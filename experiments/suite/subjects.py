@@ -32,7 +32,7 @@ QUESTIONS = Subject(
 )  # fmt: skip
 """Short simulations whose descriptions are the questions that they answer."""
 
-ON_CLUSTER = Subject("Your cluster", ("real_hosts",))
+ON_CLUSTER = Subject("Your cluster", ("leader_cpu", "leader_link", "real_hosts"))
 """Suites that measure the machines of a Ray cluster."""
 
 SUBJECTS = (

@@ -1,0 +1,59 @@
+"""A new folder surveys its nodes once, and its automatic sweep gets the fair settings."""
+
+import pytest
+
+from experiments.runner.preparation import prepare_sweep
+from experiments.runner.search.equal_load import EqualLoadPlan
+from experiments.runner.search.peak_search import PeakPlan
+from experiments.storage import store
+from experiments.suite import parse
+
+QUICK = {"protocol": "jpaxos", "repeats": 1, "arrival_rate_rps": 1000}
+PINNED = {"survey": {"can_pin": True, "client_actors_max": 4}}
+
+
+def fair_settings(plan: PeakPlan) -> tuple[int, str]:
+    (trial,) = plan.ready()
+    return trial.config.cores_per_host, trial.config.lagging_replicas
+
+
+@pytest.mark.parametrize(
+    ("base", "top_level", "expected"),
+    [
+        ({}, PINNED, (1, "wait")),
+        ({}, {"survey": {"can_pin": False, "client_actors_max": 1}}, (0, "wait")),
+        ({"cores_per_host": 2, "lagging_replicas": "leave_behind"}, PINNED, (2, "leave_behind")),
+        ({"protocol": "etcd", "service": "kv"}, PINNED, (0, "leave_behind")),
+        ({"profile": "ethernet-10mbit"}, PINNED, (0, "leave_behind")),
+        ({}, {"revision": 6}, (0, "leave_behind")),
+    ],
+)
+def test_only_unmodelled_hosts_of_new_folders_are_pinned_and_wait(base, top_level, expected):
+    suite = parse({"name": "x", "load": "auto", "base": base, **top_level})
+    assert fair_settings(EqualLoadPlan(suite, {})) == expected
+
+
+def test_a_plain_peak_search_keeps_its_defaults() -> None:
+    suite = parse({"name": "x", "peak": True, **PINNED})
+    assert fair_settings(PeakPlan(suite, {})) == (0, "leave_behind")
+
+
+@pytest.mark.system
+def test_a_folder_keeps_its_request_size_and_its_pinning(hosts) -> None:
+    hosts.node = hosts.node._replace(link_mbit_s=100.0)
+    results = hosts.run("leader_link", **QUICK)
+    assert {(each.request_bytes, each.cores_per_host) for each in hosts.ran} == {(4096, 1)}
+    assert store.read_suite(hosts.folder)["base"]["request_bytes"] == 4096
+    assert "unfilled-link" in set(results.warnings["rule"]), "these hosts are CPU-bound"
+
+    hosts.node = hosts.node._replace(link_mbit_s=1000.0, can_pin=False)
+    hosts.run("leader_link", **QUICK)
+    assert not hosts.ran
+    rerun = prepare_sweep(str(hosts.folder / store.SUITE_FILE), hosts.folder.with_name("new"))
+    assert (rerun.suite.survey, rerun.suite.base["request_bytes"]) == (None, 4096)
+
+
+@pytest.mark.system
+def test_a_request_size_of_the_user_wins(hosts) -> None:
+    hosts.run("leader_link", **QUICK, request_bytes=500)
+    assert {each.request_bytes for each in hosts.ran} == {500}
