@@ -300,7 +300,7 @@ class RequestBatch:
                 )
                 if (matrix[:, :HEADER_BYTES] == matrix[0, :HEADER_BYTES]).all():
                     return cls._from_single_rows(matrix)
-        return cls.concatenate([cls.decode(buffer) for buffer in buffers])
+        return cls.join([cls.decode(buffer) for buffer in buffers])
 
     @classmethod
     def _from_single_rows(cls, matrix: Bytes) -> "RequestBatch":
@@ -370,23 +370,33 @@ class RequestBatch:
 
     @staticmethod
     def concatenate(parts: Sequence["RequestBatch"]) -> "RequestBatch":
-        """Join at least one batch. Large ones are joined into their encoding, to save a copy."""
+        """Join at least one batch. Several are copied into new, writable arrays."""
         if len(parts) == 1:
             return parts[0]
-        buffers = [part.payloads.buffer for part in parts]
-        if sum(map(len, buffers)) >= LARGE_BYTES:
-            size, *other_sizes = {part.payloads.size for part in parts}
-            size = VARIABLE_SIZE if other_sizes else size
-            numbers = [part.clients for part in parts] + [part.sequences for part in parts]
-            if size == VARIABLE_SIZE:
-                numbers += [part.payloads.lengths for part in parts]
-            head = HEADER.pack(sum(map(len, parts)), size) + np.concatenate(numbers).tobytes()
-            return RequestBatch.decode(b"".join([head, *(each.data for each in buffers)]))
         return RequestBatch(
             np.concatenate([part.clients for part in parts]),
             np.concatenate([part.sequences for part in parts]),
             ByteStringArray.concatenate([part.payloads for part in parts]),
         )
+
+    @staticmethod
+    def join(parts: Sequence["RequestBatch"]) -> "RequestBatch":
+        """Like `concatenate`, but large batches become read-only views of their encoding.
+
+        That saves `encode` a copy.
+        """
+        if len(parts) == 1:
+            return parts[0]
+        buffers = [part.payloads.buffer for part in parts]
+        if sum(map(len, buffers)) < LARGE_BYTES:
+            return RequestBatch.concatenate(parts)
+        size, *other_sizes = {part.payloads.size for part in parts}
+        size = VARIABLE_SIZE if other_sizes else size
+        numbers = [part.clients for part in parts] + [part.sequences for part in parts]
+        if size == VARIABLE_SIZE:
+            numbers += [part.payloads.lengths for part in parts]
+        head = HEADER.pack(sum(map(len, parts)), size) + np.concatenate(numbers).tobytes()
+        return RequestBatch.decode(b"".join([head, *(each.data for each in buffers)]))
 
     def split(self, rows: int) -> tuple["RequestBatch", "RequestBatch"]:
         """Return the first `rows` rows and the rest, without copying them."""

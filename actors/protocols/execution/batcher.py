@@ -70,7 +70,7 @@ class Batcher:
 
     def take(self) -> RequestBatch:
         """Return the next batch. Requires a queued request."""
-        batch = RequestBatch.concatenate(self._take_parts())
+        batch = RequestBatch.join(self._take_parts())
         self.queued_requests = rows = self.queued_requests - batch.count
         self._payload_bytes -= len(batch.payloads.buffer)
         row_bytes = REQUEST_HEADER_BYTES + (SIZE_BYTES if self._size == VARIABLE_SIZE else 0)

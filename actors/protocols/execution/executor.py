@@ -57,14 +57,17 @@ class Executor:
         return self.requests - self._restored + self._reads
 
     def execute(self, batch: bytes) -> RequestBatch:
-        """Execute an encoded batch; return the reply to the last request of each client in it."""
+        """Execute an encoded batch; return the reply to the last request of each client in it.
+
+        The service may overwrite the replies in its next call, so encode or copy them before that.
+        """
         replies = self._execute(RequestBatch.decode(batch))
         self.batches += 1
         self.digests.append(batch, replies.payloads)
         return replies
 
     def read(self, requests: RequestBatch) -> RequestBatch:
-        """Return the replies to read-only requests."""
+        """Return the replies to read-only requests. They last as long as those of `execute`."""
         self._reads += requests.count
         replies = cast(ReadableService, self._service).read(requests.payloads)
         return RequestBatch(requests.clients, requests.sequences, replies)

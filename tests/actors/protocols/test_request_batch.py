@@ -305,3 +305,12 @@ def test_a_large_decoded_batch_encodes_as_its_source_unless_it_differs() -> None
     assert RequestBatch.decode(decoded.slice(1, 2).encode()).only == (2, 2)
     decoded.sequences = numbers + 1
     assert decoded.encode() == RequestBatch(numbers, numbers + 1, payloads).encode()
+
+
+@pytest.mark.parametrize("sizes", [(LARGE_BYTES, LARGE_BYTES), (LARGE_BYTES, 5), (3, 3)])
+def test_concatenated_batches_are_writable_and_equal_joined_ones(sizes: tuple[int, int]) -> None:
+    parts = [RequestBatch.decode(single(client, 1, bytes(sizes[client]))) for client in (0, 1)]
+    whole = RequestBatch.concatenate(parts)
+    assert whole.encode() == RequestBatch.join(parts).encode()
+    assert whole.clients.flags.writeable
+    assert whole.payloads.buffer.flags.writeable

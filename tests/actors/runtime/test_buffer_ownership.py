@@ -43,6 +43,7 @@ def test_a_service_may_keep_every_array(protocol, request_bytes, monkeypatch):
     monkeypatch.setattr(NullService, "execute", keep)
     monkeypatch.setattr(NullWorkload, "commands", distinct_commands)
     uvloop.run(load())
+    assert len(kept) >= 100
     for commands, content in kept:
         assert (type(commands), commands.buffer.tobytes()) == (ByteStringArray, content)
         assert (commands.matrix == commands.matrix[:, :1]).all()
