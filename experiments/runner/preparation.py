@@ -36,7 +36,7 @@ class PreparedSweep(NamedTuple):
     @property
     def parent(self) -> Path | None:
         """The origin's path from the folder that holds both, if this sweep reruns it."""
-        if self.origin is None or self.origin.resolve() == self.folder.resolve():
+        if self.origin is None or self.folder.resolve().is_relative_to(self.origin.resolve()):
             return None
         for locate in (os.path.abspath, os.path.realpath):  # Either may be a symbolic link.
             with suppress(ValueError):

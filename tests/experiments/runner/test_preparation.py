@@ -30,6 +30,10 @@ def test_a_rerun_gets_a_parent_but_a_continued_sweep_does_not(suite_file, tmp_pa
         assert read_notes(tmp_path / name).parent == parent
 
 
+def test_a_folder_inside_its_origin_has_no_parent(suite_file):
+    assert prepare_sweep(str(suite_file), suite_file.with_name("again")).parent is None
+
+
 def test_a_linked_origin_is_the_parent_under_the_name_of_its_link(suite_file, tmp_path):
     (root := tmp_path / "root").mkdir()
     (root / "link").symlink_to(suite_file.parent)
