@@ -84,6 +84,8 @@ class Survey(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """Whether each host can have a physical core of its own, with enough left for the clients."""
     client_actors_max: Annotated[int, msgspec.Meta(ge=1)]
     """How many client actors have a core each."""
+    link_mbit_s: Annotated[float, msgspec.Meta(ge=0)] = 0.0
+    """The lowest link rate that a node for hosts states; 0 = unknown."""
 
 
 class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):

@@ -8,7 +8,7 @@ import msgspec
 
 from actors.cluster.inventory import Node
 from experiments.runner.planning.fairness import (
-    Layout,
+    WorstLayout,
     client_cores,
     cores_needed,
     machine_cores,
@@ -104,7 +104,7 @@ def on_nodes(nodes: Sequence[Node], setup: Setup) -> Hardware | None:
     if not for_hosts:
         return None
     host_cores = min(1.0, *(node.cores for node in for_hosts))
-    layouts = {hosts: Layout.of(hosts, host_cores, nodes) for hosts in HOST_COUNTS}
+    layouts = {hosts: WorstLayout.of(hosts, host_cores, nodes) for hosts in HOST_COUNTS}
     fitting = [hosts for hosts, layout in layouts.items() if layout.fits]
     if not fitting:
         return None

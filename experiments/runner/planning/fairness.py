@@ -45,10 +45,11 @@ def survey_of(nodes: Sequence[Node], hosts: int) -> Survey:
     """Return what some nodes allow for a number of hosts."""
     if not any(node.takes_hosts for node in nodes):  # The first run will say so.
         return Survey(can_pin=False, client_actors_max=1)
-    layout = Layout.of(hosts, 1.0, nodes)
+    layout = WorstLayout.of(hosts, 1.0, nodes)
     return Survey(
         can_pin=layout.fits and all(node.can_pin for node in nodes),
         client_actors_max=max(1, math.floor(layout.cores_apart or layout.spare_cores)),
+        link_mbit_s=slowest_link_mbit_s(nodes) or 0.0,
     )
 
 
@@ -65,7 +66,7 @@ def cores_needed(hosts: int) -> int:
     return hosts + client_cores(hosts)
 
 
-class Layout(NamedTuple):
+class WorstLayout(NamedTuple):
     """The worst-case placement of some hosts and their clients."""
 
     fits: bool

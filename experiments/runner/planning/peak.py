@@ -72,9 +72,23 @@ def _guess_for_real_hosts(sizing: Sizing, config: RunConfig) -> RunConfig:
     window = margins.OPEN_BATCHES_ASSUMED
     clients = min(max(clients, window * config.replicas), margins.REAL_CLIENTS_MAX)
     changes = {"clients": round_up(clients), sizing.batch_settings.window: window}
-    config = sizing.change(config, changes)
+    config = _fit_batches_to_link(sizing, sizing.change(config, changes))
     config = sizing.fit_to_load(config, config.clients / margins.REAL_LATENCY_S)
     return sizing.change(config, {"duration_s": margins.REAL_DURATION_S})
+
+
+def _fit_batches_to_link(sizing: Sizing, config: RunConfig) -> RunConfig:
+    """Keep batches short on a slow real link.
+
+    A follower may lag by a number of batches. With long ones, a leader would start to wait for it
+    only after the run.
+    """
+    if not (sizing.has_batches and sizing.survey and sizing.survey.link_mbit_s):
+        return config
+    link_bytes_per_s = sizing.survey.link_mbit_s / _MBIT_PER_BYTE
+    fitting_bytes = link_bytes_per_s * margins.BATCH_INTERVAL_S / max(1, config.replicas - 1)
+    sizes = [size for size in _BATCH_SIZES if size <= min(fitting_bytes, _DEFAULT_BATCH_BYTES)]
+    return sizing.change(config, {sizing.batch_settings.size: max(sizes, default=_BATCH_SIZES[0])})
 
 
 def _choose_options(sizing: Sizing, config: RunConfig) -> RunConfig:

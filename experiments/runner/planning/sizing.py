@@ -47,7 +47,7 @@ class Sizing:
         self, point: RunConfig, free: Collection[str], method: Method = DEFAULT_METHOD
     ) -> None:
         self.free = free
-        self._survey = (
+        self.survey = (
             None if point.is_modelled else method.survey
         )  # Modelled actors may share CPUs.
         self.batch_settings = batch_settings(point)
@@ -64,8 +64,8 @@ class Sizing:
         """Return `config` with the changes to free settings, each clipped to its range."""
         allowed = {key: in_range(key, value) for key, value in changes.items() if key in self.free}
         changed = replace(config, **allowed)
-        if "client_actors" in allowed and self._survey:
-            actors = min(changed.client_actors, self._survey.client_actors_max)
+        if "client_actors" in allowed and self.survey:
+            actors = min(changed.client_actors, self.survey.client_actors_max)
             changed = replace(changed, client_actors=actors)
         if "clients" in allowed:
             clients = min(changed.clients, CLIENTS_MAX // changed.group_count)

@@ -33,6 +33,14 @@ def test_only_unmodelled_hosts_of_new_folders_are_pinned_and_wait(base, top_leve
     assert fair_settings(EqualLoadPlan(suite, {})) == expected
 
 
+@pytest.mark.parametrize(("link_mbit_s", "batch_bytes"), [(10, 8192), (100, 65_507), (0, 65_507)])
+def test_a_batch_leaves_a_slow_link_within_20_ms(link_mbit_s: float, batch_bytes: int) -> None:
+    survey = PINNED["survey"] | {"link_mbit_s": link_mbit_s}
+    suite = parse({"name": "x", "load": "auto", "survey": survey, "base": {"protocol": "jpaxos"}})
+    (trial,) = EqualLoadPlan(suite, {}).ready()
+    assert trial.config.batch_bytes_max == batch_bytes
+
+
 def test_a_plain_peak_search_keeps_its_defaults() -> None:
     suite = parse({"name": "x", "peak": True, **PINNED})
     assert fair_settings(PeakPlan(suite, {})) == (0, "leave_behind")
