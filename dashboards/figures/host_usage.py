@@ -30,12 +30,12 @@ from dashboards.figures.drawing.horizontal_bars import (
 from dashboards.figures.drawing.layout import AUTOMATIC, Panel, View
 from dashboards.figures.style import theme
 from experiments.analysis import (
+    actor_usage_by_run,
     capacities_by_host,
     has_real_hosts,
     lead_shares_by_run,
     limits_of,
     medians,
-    usage_by_run,
 )
 from experiments.errors import InputError
 from experiments.schema import THROUGHPUT, Point, cell, points_in, runs_in
@@ -74,7 +74,8 @@ _ROOM_FOR_RANGES = 1.1
     "Load per host",
     "The load is balanced if all hosts have similar values. Utilization is relative to the host's "
     "capacity, or absolute if the resource has no limit. The cost per request is the host's load "
-    "divided by the cluster's throughput.",
+    "divided by the cluster's throughput. A real host's traffic includes headers and "
+    "acknowledgements, which are split between its roles in proportion to their bytes.",
     caption="Load per host. {unmodelled_cpu}",
     applies_to=has_points,
 )
@@ -118,12 +119,9 @@ def usage_of_hosts(
 
 def _usage_by_role(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
     """Return the usage per run, host and role. `lead_share` describes the host, not the role."""
-    tables = []
-    for role in _OPACITY_BY_ROLE:
-        used = usage_by_run(runs, counters[counters["role"] == role])
-        tables.append(used.assign(role=role).drop(columns="leads"))
-    leads = lead_shares_by_run(runs, counters)
-    return pd.concat(tables, ignore_index=True).merge(leads, on=["run_id", "host"])
+    used = actor_usage_by_run(runs, counters)
+    used = used.sort_values("role", key=lambda roles: roles != "replica", kind="stable")
+    return used.merge(lead_shares_by_run(runs, counters), on=["run_id", "host"])
 
 
 def _unit(runs: pd.DataFrame, resource: str, scale: str) -> str:
@@ -155,7 +153,7 @@ def _in_percent(
     # Modelled usage includes work that has only begun, so it can slightly exceed the capacity.
     totals = used.groupby(host)[list(resources)].transform("sum")
     real_ids = [run["run_id"] for run in runs_in(runs) if has_real_hosts(run)]
-    totals[used["run_id"].isin(real_ids)] = 0.0  # A real host may truly exceed its estimate.
+    totals[used["run_id"].isin(real_ids)] = 0.0  # A real excess is an error, and must show.
     shares = {key: 100 * used[key] / capacities[key].clip(lower=totals[key]) for key in resources}
     return used.assign(**shares)
 

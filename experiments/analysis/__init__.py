@@ -77,6 +77,7 @@ if TYPE_CHECKING:
     from experiments.metrics.group_leaders import groups_led
     from experiments.metrics.health import FAULTS
     from experiments.metrics.host_usage import (
+        actor_usage_by_run,
         follow_leader,
         has_single_leader,
         host_us_per_message,
@@ -84,6 +85,7 @@ if TYPE_CHECKING:
         lead_shares_by_run,
         usage_by_host,
         usage_by_run,
+        with_interface_traffic,
     )
     from experiments.metrics.latency_tables import (
         distribution,

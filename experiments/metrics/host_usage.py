@@ -40,6 +40,43 @@ def usage_by_role(counters: pd.DataFrame, warmup_s: float, duration_s: float) ->
     return follow_leader(hosts, counters, warmup_s, duration_s).reset_index()
 
 
+def split_by_actor_role(counters: pd.DataFrame, warmup_s: float, duration_s: float) -> pd.DataFrame:
+    """Return each host's `USAGE` in parts that add up to it, by `host` and its actors' `role`.
+
+    An interface does not count by actor, so its traffic is split in proportion to their frames.
+    """
+    samples = counters[counters["host"] >= 0]
+    codes, actors = pd.MultiIndex.from_frame(samples[["host", "role"]]).factorize()
+    by_actor = _usage(samples.assign(host=codes, own_node=0.0), warmup_s, duration_s)
+    parts = by_actor[list(USAGE)].set_axis(actors.set_names(["host", "role"]))
+    shares = parts / parts.groupby(level="host").transform("sum")
+    is_replica = pd.Series(parts.index.get_level_values("role") == "replica", parts.index, float)
+    shares = shares.fillna(dict.fromkeys(USAGE, is_replica))  # A host may have sent no frame.
+    totals = _usage(samples, warmup_s, duration_s)[list(USAGE)]
+    return shares.mul(totals, level="host").reset_index()
+
+
+def with_interface_traffic(counters: pd.DataFrame) -> pd.DataFrame:
+    """Return samples whose `network_bytes_*` are its interface's, for each host that has its own.
+
+    An interface also counts headers and acknowledgements, which take their share of a link. It
+    includes all actors of its host, so only the one that has sampled it keeps any traffic.
+    """
+    if "interface_bytes_out" not in counters:
+        return counters
+    columns = ["own_node", "has_clients", "interface_bytes_out", "interface_bytes_in"]
+    of_host = (
+        counters.reindex(columns=columns).groupby(counters["host"].to_numpy()).transform("max")
+    )
+    is_alone = (of_host["own_node"] > 0) & ~(of_host["has_clients"] > 0)
+    traffic = counters.reindex(columns=["network_bytes_out", "network_bytes_in"])
+    for column in traffic.columns:
+        of_interface = column.replace("network", "interface")
+        is_counted = is_alone & (of_host[of_interface] > 0)
+        traffic[column] = traffic[column].mask(is_counted, counters[of_interface].fillna(0.0))
+    return counters.assign(**traffic)
+
+
 def follow_leader(
     hosts: pd.DataFrame, counters: pd.DataFrame, warmup_s: float, duration_s: float
 ) -> pd.DataFrame:
@@ -101,21 +138,10 @@ def _usage(samples: pd.DataFrame, warmup_s: float, duration_s: float) -> pd.Data
         "network_bytes_out": "modelled_bytes_out",
         "network_bytes_in": "modelled_bytes_in",
     }
-    columns = [
-        "leads",
-        "own_node",
-        "has_clients",
-        *modelled_column_of,
-        *modelled_column_of.values(),
-    ]
     sent_messages = [key for key in samples.columns if key.startswith("network_messages_out.")]
-    columns += ["interface_bytes_out", "interface_bytes_in", *sent_messages]
+    columns = ["leads", *modelled_column_of, *modelled_column_of.values(), *sent_messages]
+    samples = with_interface_traffic(samples)
     sums = sums_in_window(samples, warmup_s, duration_s, by="host", columns=columns)
-    # An interface also counts headers and acknowledgements, which take their share of a link.
-    is_alone = (sums["own_node"] > 0) & ~(sums["has_clients"] > 0)
-    for direction in ("out", "in"):
-        of_interface = sums[f"interface_bytes_{direction}"]
-        sums.loc[is_alone & (of_interface > 0), f"network_bytes_{direction}"] = of_interface
     # Where a resource is modelled, its real usage is unrelated to the hosts.
     cpu_s, bytes_out, bytes_in = (
         sums[modelled] if sums[modelled].any() else sums[real]
@@ -180,6 +206,17 @@ def usage_by_run(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
         for run_id, rows, warmup_s, duration_s in _counters_of_runs(runs, counters)
     ]
     return pd.concat([empty_table.assign(run_id=""), *tables], ignore_index=True)
+
+
+def actor_usage_by_run(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
+    """Return `split_by_actor_role` of every run in `runs`, with its run_id."""
+    tables = [
+        split_by_actor_role(rows, *span).assign(run_id=run_id)
+        for run_id, rows, *span in _counters_of_runs(runs, counters[counters["host"] >= 0])
+    ]
+    if not tables:
+        return pd.DataFrame(columns=["host", "role", *USAGE, "run_id"])
+    return pd.concat(tables, ignore_index=True)
 
 
 def lead_shares_by_run(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:

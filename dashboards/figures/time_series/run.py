@@ -32,6 +32,7 @@ from experiments.analysis import (
     percentiles_by_bin,
     replies_by_bin,
     usage_by_host,
+    with_interface_traffic,
 )
 from experiments.schema import THROUGHPUT, as_run
 from experiments.suite import BIN_S
@@ -196,6 +197,7 @@ def _host_counters(counters: pd.DataFrame) -> pd.DataFrame:
 
 def _host_panels(run: "pd.Series[Any]", counters: pd.DataFrame, end_s: float) -> list[TimePanel]:
     """Return the right column: the CPU, the network and the send queues of each host."""
+    counters = with_interface_traffic(counters)
     used = usage_by_host(counters, *measured_window(as_run(run)))
     leads = dict(zip(used["host"], used["leads"], strict=True))  # Whether each host is a leader.
     capacities = own_capacities(as_run(run))  # They are inf for resources without a limit.

@@ -8,7 +8,7 @@ import pandas as pd
 from msgspec.structs import asdict
 
 from actors.protocols.speeds import HostSpeeds, Speeds
-from experiments.metrics.bottlenecks.host_resources import capacities
+from experiments.metrics.bottlenecks.host_resources import capacities, has_real_hosts
 from experiments.metrics.host_usage import USAGE, usage_by_host
 from experiments.metrics.measurement_window import in_window, measured_window
 from experiments.model.capacity import BALANCE_TOLERANCE, SPEED_OF_RESOURCE
@@ -21,14 +21,21 @@ from experiments.suite.run_config import config_of
 def capacities_by_host(run: Run, counters: pd.DataFrame) -> pd.DataFrame:
     """Return the `capacities` of each host of a run, indexed by host.
 
-    A slow modelled CPU keeps its cores, and needs more time on them.
+    A slow modelled CPU keeps its cores, and needs more time on them. Ray's overhead on a real host
+    is estimated, but cannot exceed what the host's actors have left.
     """
     config = config_of(run)
-    measured = _measured_limits(run, counters).to_dict("index")
-    return pd.DataFrame(
+    limits = _measured_limits(run, counters)
+    measured = limits.to_dict("index")
+    available = pd.DataFrame(
         capacities(as_run({**run, **asdict(config.limits_of(host)), **measured.get(host, {})}))
         for host in range(config.replicas)
     )
+    if has_real_hosts(run) and measured:
+        used_cores = usage_by_host(counters, *measured_window(run)).set_index("host")["cpu_cores"]
+        cores_min = used_cores.clip(upper=limits["host_cores"]).reindex(available.index)
+        available["cpu_cores"] = available["cpu_cores"].clip(lower=cores_min)
+    return available
 
 
 def slow_resources(run: Run, counters: pd.DataFrame) -> list[Bottleneck]:
