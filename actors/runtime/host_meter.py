@@ -18,6 +18,7 @@ from actors.operating_system import (
     MachineTimes,
     allowed_cores,
     bytes_waiting_for_network,
+    cpu_model,
     is_virtual_interface,
     machine_id,
     shaped_rate_mbit_s,
@@ -113,14 +114,14 @@ class HostMeter:
         self._limits = {
             "host_cores": host_cores(),
             "link_mbit_s": self._link.rate_mbit_s() if self._link else math.nan,
+            "host_cpu_id": _gauge_of(cpu_model()),
             "own_node": float(self._link is not None),
             "has_clients": float(self._has_clients),
         }
         if math.isfinite(self._quota.cores):
             quota = cpu_quota()
             self._limits["quota_cores"] = quota.cores
-            group = f"{machine_id()} {quota.group}".encode()
-            self._limits["quota_group"] = zlib.crc32(group) >> 8  # Exact in any float.
+            self._limits["quota_group"] = _gauge_of(f"{machine_id()} {quota.group}")
 
     def sample(self) -> tuple[dict[str, float], dict[str, float]]:
         """Return the gauges, and the counts since the start, which never decrease."""
@@ -163,6 +164,11 @@ class HostMeter:
             pause_s = QUEUE_PAUSE_S if self._empty_readings >= EMPTY_READINGS_MAX else 0.0
             self._queues_due_at_s = now_s + max(pause_s, cost_s / (QUEUE_CPU_SHARE_MAX * cores))
         return self._waiting_bytes
+
+
+def _gauge_of(text: str) -> float:
+    """Return a number that identifies a text, and is exact in any float."""
+    return zlib.crc32(text.encode()) >> 8
 
 
 def _interface_with(ip: str) -> str:

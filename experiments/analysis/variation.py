@@ -5,12 +5,11 @@ that sets several others: the case, the folder, or a preset such as the profile.
 have its own values under it.
 """
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from typing import Any
 
 import numpy as np
 import pandas as pd
-from numpy.typing import NDArray
 
 from experiments.schema import variants
 from experiments.schema.peak_roles import as_asked, has_rates
@@ -18,13 +17,14 @@ from experiments.schema.points import (
     CHOSEN,
     FOLDER,
     POINT,
+    has_derived_default,
+    is_default,
     varying_settings,
     without_plans,
 )
 from experiments.storage.store import CONFIGURATION_COLUMNS
 from experiments.suite import SHOWN_CHOICES
-from experiments.suite.defaults import defaults_ever
-from experiments.suite.derived import DERIVED, SOURCES, derived_defaults
+from experiments.suite.derived import DERIVED
 from experiments.suite.revisions import former_leaders
 from experiments.suite.run_config import IMPLIED, NAMES, WINDOWS
 
@@ -92,7 +92,7 @@ def without_implied(table: pd.DataFrame, keys: Sequence[str]) -> list[str]:
 
     def is_implied(key: str, preset: str) -> bool:
         return key in _SET_BY_PRESET[preset] and all(
-            _is_default(value, key, IMPLIED[preset].get(name, {}))
+            is_default(value, key, IMPLIED[preset].get(name, {}))
             for name, value in set(rows_of(table, [preset, key]))
         )
 
@@ -150,18 +150,6 @@ def executes_on_all_cores(table: pd.DataFrame) -> bool:
     """Return whether all rows have a thread for each core, as older results do. A tag says that."""
     threads = table["execution_threads"]
     return "modelled_cores" in table and bool((threads == table["modelled_cores"]).all())
-
-
-def has_derived_default(table: pd.DataFrame, key: str) -> NDArray[np.bool_]:
-    """Return for each row whether a setting has the default that its other settings imply."""
-    if key not in DERIVED or not all(source in table for source in SOURCES):
-        return np.zeros(len(table), bool)
-    rows = table[[key, *SOURCES]].to_dict("records")
-    return np.array([_is_default(row[key], key, derived_defaults(row)) for row in rows], bool)
-
-
-def _is_default(value: object, key: str, implied: Mapping[str, object]) -> bool:
-    return value == implied[key] if key in implied else value in defaults_ever(key)
 
 
 def usual_load(points: pd.DataFrame) -> str:

@@ -48,7 +48,7 @@ def split_by_actor_role(counters: pd.DataFrame, warmup_s: float, duration_s: flo
     samples = counters[counters["host"] >= 0]
     codes, actors = pd.MultiIndex.from_frame(samples[["host", "role"]]).factorize()
     by_actor = _usage(samples.assign(host=codes, own_node=0.0), warmup_s, duration_s)
-    parts = by_actor[list(USAGE)].set_axis(actors.set_names(["host", "role"]))
+    parts = by_actor[list(USAGE)].set_axis(actors).rename_axis(["host", "role"])
     shares = parts / parts.groupby(level="host").transform("sum")
     is_replica = pd.Series(parts.index.get_level_values("role") == "replica", parts.index, float)
     shares = shares.fillna(dict.fromkeys(USAGE, is_replica))  # A host may have sent no frame.

@@ -21,7 +21,7 @@ from experiments.suite.run_config import RunConfig
 QUEUE_BYTES_MIN = 1500
 """Less than a full packet is no queue."""
 
-_GAUGES = (*REAL_LIMITS, "own_node", "has_clients", "quota_cores", "quota_group")
+_GAUGES = (*REAL_LIMITS, "own_node", "has_clients", "quota_cores", "quota_group", "host_cpu_id")
 _COUNTS = (
     "quota_cpu_s", "quota_exhausted_s", "throttled_s", "machine_busy_s", "machine_idle_s",
     "core_wait_s", "interface_bytes_out", "interface_bytes_in",
@@ -98,6 +98,7 @@ def node_columns(config: RunConfig, counters: pd.DataFrame) -> dict[str, float]:
     limits = hosts[list(REAL_LIMITS)].agg("max" if is_slowed else "min")
     return {
         **{key: float(limits[key]) for key in REAL_LIMITS},
+        "host_cpu_id": float(hosts["host_cpu_id"].drop_duplicates().sum(min_count=1)),
         "own_node": float(hosts["own_node"].min()),
         **{key: float(hosts[key].max()) for key in ("throttled_share", "throttled_s")},
         "congested_share": float(hosts["congested_share"].max()),

@@ -1,6 +1,7 @@
 """Detects that a rerun would get other hardware than the stored sweep had.
 
-A cluster's machines are unknown until Ray connects, so any two clusters count as the same.
+A cluster's machines are unknown until Ray connects, so any two clusters count as the same here.
+Afterwards, `experiments.storage.other_hardware` keeps the runs of different hardware apart.
 """
 
 import os
@@ -22,6 +23,10 @@ from experiments.suite import Suite
 from experiments.terminal import Terminal
 from experiments.testbed import cgroups, testbed
 from experiments.text.commands import command_on
+
+_NEW_FOLDER = (
+    "Or choose a new folder with --out. A folder's result shows only one kind of hardware."
+)
 
 
 class HardwareChange(NamedTuple):
@@ -90,6 +95,8 @@ def warn_of_other_hardware(
         if change := hardware_change(folder, sweep.suite, address):
             console.print(Text(change.warning, "yellow"))
             console.print(Text(f"  {change.command(arguments)}"), soft_wrap=True)
+            if folder == sweep.folder:
+                console.print(Text(_NEW_FOLDER, "yellow"))
             return
 
 

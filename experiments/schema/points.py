@@ -1,11 +1,13 @@
 """The settings that identify a point, and those that vary in a table of runs or points."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
 import numpy as np
 import pandas as pd
 from numpy.typing import NDArray
 
+from experiments.suite.defaults import defaults_ever
+from experiments.suite.derived import DERIVED, SOURCES, derived_defaults
 from experiments.suite.run_config import PLANNABLE, RunConfig
 
 # Tables of runs have few rows and many columns of text. Arrow makes access to them slower.
@@ -59,3 +61,16 @@ def without_plans(table: pd.DataFrame) -> pd.DataFrame:
         key: np.where(rows, CHOSEN, table[key]) for key, rows in planned.items() if rows.any()
     }
     return table.assign(**masked) if masked else table
+
+
+def has_derived_default(table: pd.DataFrame, key: str) -> NDArray[np.bool_]:
+    """Return for each row whether a setting has the default that its other settings imply."""
+    if key not in DERIVED or not all(source in table for source in SOURCES):
+        return np.zeros(len(table), bool)
+    rows = table[[key, *SOURCES]].to_dict("records")
+    return np.array([is_default(row[key], key, derived_defaults(row)) for row in rows], bool)
+
+
+def is_default(value: object, key: str, implied: Mapping[str, object]) -> bool:
+    """Return whether a value is the `implied` one or, without one, any release's default."""
+    return value == implied[key] if key in implied else value in defaults_ever(key)

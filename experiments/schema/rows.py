@@ -136,6 +136,7 @@ class Run(RunOrPoint):
     linearizability_checked: float
     machines: float
     clients_apart: float
+    host_cpu_id: float
     clock_error_ms: float
     background_cpu_share: float
     batch_loss_share: float

@@ -7,10 +7,28 @@ from experiments.schema.rows import Run, is_external
 
 OK = "ok"
 
+OTHER_HARDWARE = "it is kept apart, because it had "
+"""How readers see the outcome of a run on other hardware begin. Its stored row is unchanged."""
+
 
 def is_valid(runs: pd.DataFrame) -> "pd.Series[bool]":
     """Return whether each run finished and was safe, so that its numbers count."""
     return (runs["outcome"] == "ok") & (runs["safety"] == "ok")
+
+
+def is_on_other_hardware(runs: pd.DataFrame) -> "pd.Series[bool]":
+    """Return whether each run is invalid only because of its hardware."""
+    return runs["outcome"].str.startswith(OTHER_HARDWARE)
+
+
+def has_failed(runs: pd.DataFrame) -> "pd.Series[bool]":
+    """Return whether each run gave no usable measurement, so that resuming would repeat it."""
+    return (runs["outcome"] != OK) & ~is_on_other_hardware(runs)
+
+
+def is_unsafe(runs: pd.DataFrame) -> "pd.Series[bool]":
+    """Return whether each run finished, but violated safety."""
+    return (runs["outcome"] == OK) & (runs["safety"] != OK)
 
 
 def is_valid_run(run: Run | None) -> bool:

@@ -38,6 +38,7 @@ from itertools import chain, zip_longest
 from pathlib import Path
 from typing import Any, Self
 
+import msgspec
 import pandas as pd
 import pyarrow as pa
 
@@ -49,12 +50,14 @@ from experiments.schema.measures import DIAGNOSTICS, MEASURES
 from experiments.schema.peak_roles import found_by_searches
 from experiments.schema.points import varying
 from experiments.schema.rows import Run, runs_in
+from experiments.schema.suite_membership import is_of_suite
 from experiments.schema.tables import TABLES
 from experiments.schema.validity import is_valid
 from experiments.storage import journal, presentations
 from experiments.storage.atomic_files import make_folder, replace_file, replace_files
 from experiments.storage.derived_costs import with_derived_costs
 from experiments.storage.journal import JOURNAL_FILE, Journal, Row
+from experiments.storage.other_hardware import invalidate_other_hardware
 from experiments.storage.placements import invalidate_misplaced, misplaced_ids, placed_runs
 from experiments.storage.table_files import (
     ResultsError,
@@ -160,10 +163,10 @@ def result_folder(path: str | Path) -> Path:
 
 def read_runs(folder: str | Path) -> pd.DataFrame:
     """Return a row for each run that `distinct` keeps. Raise ResultsError if there are none."""
-    return distinct(all_runs(folder))
+    return distinct(all_runs(folder), folder)
 
 
-def distinct(table: pd.DataFrame) -> pd.DataFrame:
+def distinct(table: pd.DataFrame, folder: str | Path | None = None) -> pd.DataFrame:
     """Return the runs that count, without those that other runs supersede or duplicate.
 
     - A run may stop early, once its results are steady. A valid run with the same settings and a
@@ -172,9 +175,11 @@ def distinct(table: pd.DataFrame) -> pd.DataFrame:
       the last one counts.
     - A search for the peak throughput tries many settings. `found_by_searches` drops these steps.
 
-    A misplaced repeat stays, but counts as failed.
+    A misplaced repeat stays, but counts as failed. A run on other hardware stays, but is invalid.
+    Give the `folder` if the table may have runs of its earlier suites.
     """
     table = invalidate_misplaced(table)
+    table = invalidate_other_hardware(table, partial(is_of_last_suite, folder=folder))
     if table["tuned"].any():  # This column names the settings that a search has chosen.
         table = found_by_searches(table)
     length_settings = ["run_length", "dilation"]  # Dilation runs the hosts in slow motion.
@@ -198,6 +203,17 @@ def distinct(table: pd.DataFrame) -> pd.DataFrame:
     earlier_duplicates = simulated_ids.index[simulated_ids.duplicated(keep="last")]
     is_duplicate = table.index.isin(earlier_duplicates)
     return table[~(is_superseded | is_duplicate)].reset_index(drop=True)
+
+
+def is_of_last_suite(table: pd.DataFrame, folder: str | Path | None) -> "pd.Series[bool]":
+    """Return, for each run of a folder, whether it has the settings of the suite that ran last.
+
+    If there is no suite that can be read, this is true for all runs.
+    """
+    if folder is not None:
+        with suppress(ValueError):
+            return is_of_suite(table, msgspec.convert(read_suite(folder), Suite))
+    return pd.Series(data=True, index=table.index)
 
 
 def all_runs(folder: str | Path) -> pd.DataFrame:

@@ -10,7 +10,7 @@ from itertools import groupby
 from operator import attrgetter
 from typing import NamedTuple, assert_never
 
-from actors.notation.formatting import joined, listed
+from actors.notation.formatting import counted, joined, listed
 from experiments.analysis.comparison_table.marks import (
     BY_SERIOUSNESS,
     UNANSWERED,
@@ -26,6 +26,7 @@ from experiments.analysis.estimates.precision import REPEATS_MIN
 from experiments.analysis.estimates.ratio import TIE_SHARE
 from experiments.analysis.sweep import Sweep
 from experiments.analysis.warnings.fixes import Fix, PeakSearch, two_digits
+from experiments.analysis.warnings.hardware_rules import MIXED_HARDWARE
 from experiments.analysis.warnings.result_checks import RuleSummary, group_by_rule
 from experiments.analysis.warnings.rules import ABOUT_LAG, RULES, RUN_LONGER
 from experiments.schema import suite_order
@@ -33,6 +34,7 @@ from experiments.schema.bottleneck import Cause, CauseKind, cause_of, is_queuein
 from experiments.schema.peak_roles import BEST, RATE
 from experiments.schema.points import FOLDER
 from experiments.schema.rows import Point
+from experiments.schema.validity import is_on_other_hardware
 from experiments.suite import AUTO
 from experiments.text.tags import rule_name
 
@@ -103,11 +105,16 @@ def footnotes(caveats: Sequence[Caveat]) -> list[Footnote]:
 
 def sweep_caveats(sweep: Sweep, table: ComparisonTable) -> list[Caveat]:
     """Return the caveats that apply to the whole sweep."""
-    rules, total = tagged_warnings(table), len(sweep.runs)
+    rules, total = tagged_warnings(table), int((~is_on_other_hardware(sweep.runs)).sum())
     if not any(row.is_below_peak for row in table.rows):  # Otherwise a lower bound states them.
         counts = sweep.warnings["rule"].value_counts()
         rules += [name for name in _LIMITING_SETTING_RULES if 2 * counts.get(name, 0) > total]
-    caveats = []
+    caveats = [
+        _of_warning(each, names_points=False)._replace(
+            label=f"{counted(each.runs, 'run')} on other hardware"
+        )
+        for each in _summaries(sweep, [MIXED_HARDWARE] if total < len(sweep.runs) else [])
+    ]
     for summary in _summaries(sweep, rules):
         is_partial = summary.runs < total
         caveat = _of_warning(summary, names_points=is_partial)

@@ -13,7 +13,7 @@ import msgspec
 from experiments import __version__
 from experiments.analysis.comparison_table.table import ComparisonTable
 from experiments.analysis.sweep import Sweep
-from experiments.schema.validity import OK, is_valid
+from experiments.schema.validity import has_failed, is_on_other_hardware, is_unsafe
 from experiments.storage.atomic_files import replace_file
 from experiments.storage.presentations import protocol_name
 from experiments.storage.side_files import read_side_file
@@ -46,7 +46,6 @@ def summarize(sweep: Sweep, stamp: str) -> Summary:
     """Return the summary of a sweep."""
     runs = sweep.runs
     table = None if sweep.points.empty else sweep.table()
-    failed = int((runs["outcome"] != OK).sum())
     protocols = [each[0] for each in table.contenders] if table else runs["protocol"]
     return Summary(
         stamp=stamp,
@@ -54,11 +53,11 @@ def summarize(sweep: Sweep, stamp: str) -> Summary:
         started_at=str(runs["started_at"].max()),
         protocols=", ".join(map(protocol_name, dict.fromkeys(protocols))),
         varied=_varied(table) if table else "",
-        where="; ".join(tags.places(runs)),
+        where="; ".join(tags.places(runs[~is_on_other_hardware(runs)])),
         answer=headline_of(sweep, table).answer,
         runs=len(runs),
-        failed=failed,
-        unsafe=int((~is_valid(runs)).sum()) - failed,
+        failed=int(has_failed(runs).sum()),
+        unsafe=int(is_unsafe(runs).sum()),
     )
 
 

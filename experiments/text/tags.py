@@ -10,6 +10,7 @@ from actors.notation.formatting import counted, listed
 from actors.protocols.config import CPU_COSTS
 from experiments.analysis.comparison_table.table import ComparisonTable
 from experiments.analysis.estimates.ratio import TIE_SHARE
+from experiments.analysis.real_cores import CoreKind, cores_by_kind
 from experiments.analysis.regions import place_in_regions
 from experiments.analysis.sweep import Sweep
 from experiments.analysis.variation import executes_on_all_cores
@@ -19,7 +20,7 @@ from experiments.metrics.host_usage import has_single_leader
 from experiments.schema.peak_roles import as_asked
 from experiments.schema.points import CHOSEN
 from experiments.schema.rows import points_in
-from experiments.schema.validity import OK, is_valid
+from experiments.schema.validity import has_failed, is_on_other_hardware, is_unsafe, is_valid
 from experiments.storage.presentations import protocol_name
 from experiments.suite.defaults import default_settings
 from experiments.suite.run_config import IMPLIED
@@ -33,6 +34,13 @@ _UNDECIDED = "weak-verdict"
 _REGIONS_NAMED_MAX = 5
 _OF_CPU = ("modelled_cores", "cpu_us_per_executed_request")
 """The settings of a modelled CPU that are tags if they differ from the profile."""
+
+_CORES = {
+    CoreKind.QUOTA: "{}-core quota per host",
+    CoreKind.PINNED: "{} pinned {} per host",
+    CoreKind.UNPINNED: "{} unpinned {} per host",
+    CoreKind.SHARED: "{} shared {}",
+}
 
 _RULE_NAMES = {
     "lag": "late messages",
@@ -148,15 +156,15 @@ def _real_place(runs: pd.DataFrame) -> str:
 
 
 def _real_limits(runs: pd.DataFrame) -> Iterator[str]:
-    """Yield the real link rates and CPU quotas of the hosts, as on a test bed."""
+    """Yield the real link rates and the cores of the hosts."""
     rates = runs["link_mbit_s"]
     if rates.any():
         texts = setting_names.value_texts("egress_mbit_s", sorted(rates.dropna().unique()))
         yield f"{listed(texts.values(), 'or')} links{_unless_all(rates)}"
-    quotas = runs["host_cores"].where(runs["ray_cores"].notna())
-    if quotas.any():
-        cores = listed((f"{quota:g}" for quota in sorted(quotas.dropna().unique())), "or")
-        yield f"{cores} {'core' if cores == '1' else 'cores'} per host{_unless_all(quotas)}"
+    for kind, cores in cores_by_kind(runs).items():
+        amount = listed((f"{each:g}" for each in sorted(cores.unique())), "or")
+        text = _CORES[kind].format(amount, "core" if amount == "1" else "cores")
+        yield text + _unless_all(cores.reindex(runs.index))
 
 
 def _unless_all(limits: "pd.Series[float]") -> str:
@@ -178,9 +186,9 @@ def about_runs(sweep: Sweep) -> Iterator[Tag]:
 
 
 def _outcomes(runs: pd.DataFrame, *, is_undecided: bool) -> Iterator[Tag]:
+    runs = runs[~is_on_other_hardware(runs)]  # A caveat states these.
     total = counted(len(runs), "run")
-    failed = int((runs["outcome"] != OK).sum())
-    unsafe = int((~is_valid(runs)).sum()) - failed
+    failed, unsafe = int(has_failed(runs).sum()), int(is_unsafe(runs).sum())
     if unsafe:
         yield Tag(f"{unsafe:,} of {total} unsafe", "error")
     if failed:

@@ -41,11 +41,11 @@ def assert_conserved(run: Run, tables: Mapping[str, pd.DataFrame]) -> None:
         on_wire = nodes[column].to_numpy()
         assert _stacks(absolute, resource) == pytest.approx(on_wire)
         assert _stacks(relative, resource) == pytest.approx(100 * on_wire / run["link_mbit_s"])
-        assert _means(over_time, f"Network {direction}", run) == pytest.approx(on_wire)
+        assert _means(over_time, f"Network {direction}", run) == pytest.approx(sorted(on_wire))
         assert cell(run, f"{column}_leader_host") == pytest.approx(on_wire[0])
     assert _stacks(per_request, "Outbound").sum() == pytest.approx(run["bytes_per_request"])
     assert _stacks(per_request, "CPU").sum() == pytest.approx(run["cpu_us_per_request"])
-    assert _means(over_time, "CPU", run) == pytest.approx(_stacks(absolute, "CPU"))
+    assert _means(over_time, "CPU", run) == pytest.approx(sorted(_stacks(absolute, "CPU")))
     shares = np.array([_stacks(relative, each) for each in ("CPU", "Inbound", "Outbound")])
     assert shares.max() <= 100 * (1 + ERROR_SHARE)
     busiest = host_load(runs, counters).hosts.query("leads")["used"].item()
@@ -57,9 +57,9 @@ def _stacks(figure: go.Figure, resource: str) -> np.ndarray:
 
 
 def _means(figure: go.Figure, title: str, run: Run) -> list[float]:
-    """Return each host's mean over the measurement window, in a panel of "Over time"."""
+    """Return the hosts' sorted means over the measurement window, in a panel of "Over time"."""
     (axis,) = (each for each in figure.select_yaxes() if each.title.text.startswith(title))
     lines = figure.select_traces({"yaxis": axis.plotly_name.replace("axis", "")})
     start_s, length_s = measured_window(run)
     by_time = (pd.Series(each.y, each.x) for each in lines if "limit" not in each.name)
-    return [line.loc[start_s : start_s + length_s].mean() for line in by_time]
+    return sorted(line.loc[start_s : start_s + length_s].mean() for line in by_time)

@@ -12,6 +12,7 @@ import pandas as pd
 from actors.services.kv_filling import FILLING_SHARE_MAX
 from experiments.analysis.estimates.precision import REPEATS_MIN
 from experiments.analysis.warnings.fixes import FixRecipe, PeakSearch, Target
+from experiments.analysis.warnings.hardware_rules import ABOUT_HARDWARE
 from experiments.analysis.warnings.rule import Rule
 from experiments.analysis.warnings.run_facts import LATE_SHARE_MAX, SAMPLES_MIN
 from experiments.metrics import offered_load
@@ -22,6 +23,7 @@ from experiments.schema import bottleneck
 from experiments.schema.bottleneck import Cause
 from experiments.schema.peak_roles import AT
 from experiments.schema.rows import are_external, runs_in
+from experiments.schema.validity import has_failed
 from experiments.suite.run_config import WINDOW_ERROR_MAX, RunConfig
 
 TOO_SHORT = "too-short"
@@ -76,7 +78,7 @@ def _needed_warmup_s(runs: pd.DataFrame) -> "pd.Series[float]":
 _ABOUT_INVALID_RUNS = {
     "invalid-run": Rule(
         condition="The run failed.",
-        finds=lambda runs: (runs["outcome"] != "ok") & ~runs["was_too_slow"],
+        finds=lambda runs: has_failed(runs) & ~runs["was_too_slow"],
         message="{runs} failed and {count:is|are} excluded from the results. {count:Error|First "
         "error}: {outcome.first}",
         manual_fix="Fix the cause and run the same command again. Only failed runs are repeated.",
@@ -718,5 +720,6 @@ RULES: Mapping[str, Rule] = {
     **_ABOUT_INCIDENTS,
     **_ABOUT_BOTTLENECKS,
     **_ABOUT_COMPARABILITY,
+    **ABOUT_HARDWARE,
 }
 """Every rule, by its name."""

@@ -28,7 +28,8 @@ from experiments.schema.peak_roles import AT, RATE, as_asked, has_rates
 from experiments.schema.points import POINT, varying
 from experiments.schema.rows import Run, is_external, runs_in
 from experiments.schema.suite_order import named_by_suite
-from experiments.schema.validity import is_undecided, is_valid
+from experiments.schema.validity import OTHER_HARDWARE, has_failed, is_undecided, is_valid
+from experiments.storage.placements import MISPLACED
 from experiments.suite.run_config import BIN_S, RunConfig, config_of, has_peak
 
 ROUNDING = 1e-6
@@ -83,8 +84,12 @@ def _is_overloaded(runs: pd.DataFrame) -> "pd.Series[bool]":
 def _with_facts_of_invalid(runs: pd.DataFrame) -> pd.DataFrame:
     # A run that really failed never reached its safety check. So a failed run with a safety result
     # was only discarded, because the machine was too slow.
-    was_too_slow = (runs["outcome"] != "ok") & (runs["safety"] != "")
-    return runs.assign(was_too_slow=was_too_slow, safety=runs["safety"].str.removesuffix("."))
+    was_too_slow = has_failed(runs) & (runs["safety"] != "") & (runs["outcome"] != MISPLACED)
+    return runs.assign(
+        was_too_slow=was_too_slow,
+        safety=runs["safety"].str.removesuffix("."),
+        hardware_difference=runs["outcome"].str.removeprefix(OTHER_HARDWARE),
+    )
 
 
 def _with_facts_of_valid(runs: pd.DataFrame) -> pd.DataFrame:

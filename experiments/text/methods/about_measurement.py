@@ -27,7 +27,7 @@ from experiments.schema.bottleneck import RESOURCES, SATURATED_SHARE
 from experiments.schema.peak_roles import AT as AT_PEAK
 from experiments.schema.points import POINT
 from experiments.schema.rows import Run, are_external, runs_in
-from experiments.schema.validity import is_valid
+from experiments.schema.validity import has_failed, is_on_other_hardware, is_unsafe
 from experiments.suite.revisions import revision_of
 from experiments.suite.run_config import WINDOW_ERROR_MAX
 from experiments.text.methods.clauses import for_each, protocol_names
@@ -249,10 +249,9 @@ def _linearizability_clause(runs: pd.DataFrame) -> str:
 
 def exclusions(runs: pd.DataFrame) -> Iterator[str]:
     """Describe how many of all runs, valid or not, were left out, and why."""
-    excluded = runs[~is_valid(runs)]
-    # A run that ended normally is only invalid if it violated safety.
-    unsafe = int((excluded["outcome"] == "ok").sum())
-    if unsafe:
+    if unsafe := is_unsafe(runs).sum():
         yield f"We left out {unsafe} of {len(runs)} runs for violating safety."
-    if failed := len(excluded) - unsafe:
+    if failed := has_failed(runs).sum():
         yield f"We left out {failed} of {len(runs)} runs, which failed or were invalid."
+    if apart := is_on_other_hardware(runs).sum():
+        yield f"We left out {apart} of {len(runs)} runs, which ran on other hardware."

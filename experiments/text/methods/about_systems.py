@@ -4,17 +4,26 @@ A real host's link and cores have actual limits, rather than modelled ones. Each
 table of runs, and `paragraph` joins the results.
 """
 
-import math
 from collections.abc import Iterator
 
+import numpy as np
 import pandas as pd
+from numpy.typing import ArrayLike
 
 from actors.notation.formatting import counted_values, format_values, listed
-from experiments.metrics.bottlenecks.host_resources import has_real_hosts, own_capacities
-from experiments.schema.rows import are_external, runs_in
+from experiments.analysis.real_cores import CoreKind, cores_by_kind
+from experiments.analysis.real_hardware import has_clients_on_hosts
+from experiments.schema.rows import are_external
 from experiments.storage.presentations import protocol_name
 from experiments.text.methods.clauses import for_each, protocol_names
 from experiments.text.methods.references import cite
+
+_CORES = {
+    CoreKind.QUOTA: "each host had a CPU quota of {}",
+    CoreKind.PINNED: "each host was pinned to {}",
+    CoreKind.UNPINNED: "each host ran unpinned on a node with {}",
+    CoreKind.SHARED: "the hosts and clients competed for {} of one machine",
+}
 
 
 def versions(runs: pd.DataFrame) -> str:
@@ -27,21 +36,22 @@ def versions(runs: pd.DataFrame) -> str:
 
 
 def hosts(runs: pd.DataFrame) -> Iterator[str]:
-    """Describe the bandwidth and the cores of the real hosts that had a link or a node each."""
+    """Describe the links and the cores of real hosts, and whether clients shared their nodes."""
+    yield from for_each(runs, [runs["link_mbit_s"] > 0], _links_clause)
+    for kind, cores in cores_by_kind(runs).items():
+        clause = _CORES[kind].format(counted_values(cores, "core"))
+        yield from _about_some(runs, runs.index.isin(cores.index), clause)
+    yield from _about_some(runs, has_clients_on_hosts(runs), "clients shared a node with a host")
 
-    def describe(group: pd.DataFrame) -> str:
-        rates = group["link_mbit_s"].dropna()
-        has_own_cores = [
-            has_real_hosts(run) and math.isfinite(own_capacities(run)["cpu_cores"])
-            for run in runs_in(group)
-        ]
-        cores = group["host_cores"][has_own_cores].dropna()
-        resources = [f"a real link of {format_values(rates)} Mbit/s"] if len(rates) else []
-        if len(cores):
-            resources.append(counted_values(cores, "core" if len(rates) else "real core"))
-        return f"each host had {listed(resources)}" if resources else ""
 
-    return for_each(runs, [runs["link_mbit_s"] > 0, runs["own_node"] > 0], describe)
+def _links_clause(runs: pd.DataFrame) -> str:
+    rates = runs["link_mbit_s"].dropna()
+    return f"each host had a real link of {format_values(rates)} Mbit/s" if len(rates) else ""
+
+
+def _about_some(runs: pd.DataFrame, holds: ArrayLike, clause: str) -> Iterator[str]:
+    marked = runs.assign(holds=np.asarray(holds))
+    return for_each(marked, ["holds"], lambda group: clause if group["holds"].all() else "")
 
 
 def clients(runs: pd.DataFrame) -> Iterator[str]:

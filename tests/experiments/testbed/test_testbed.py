@@ -13,9 +13,13 @@ import pytest
 
 from actors.runtime.host_meter import host_cores
 from experiments.errors import InputError, RunFailed
+from experiments.schema.rows import runs_in
+from experiments.schema.tables import TABLES
+from experiments.schema.validity import is_on_other_hardware
 from experiments.storage import Placement, progress_file, read_placement, store
 from experiments.testbed import cgroups
 from experiments.testbed import testbed as beds
+from experiments.testbed.network import Limits
 from experiments.testbed.testbed import Testbed
 from tests.experiments.testbed import (
     LIMITS,
@@ -25,6 +29,7 @@ from tests.experiments.testbed import (
     set_link,
 )
 from tests.support.command import Command, wait_for_replies
+from tests.support.conservation import assert_conserved
 from tests.support.safety import assert_safe
 from tests.support.suites import begin_with
 
@@ -103,6 +108,40 @@ def test_spaxos_needs_less_of_the_network_of_its_leader(bed: Testbed, tmp_path: 
     # Unlike throughput, the cost of a request does not depend on the load of this machine.
     sent_per_request = sent_mbit_s / rows["throughput_rps"]
     assert sent_per_request["jpaxos"] > 2 * sent_per_request["spaxos"]
+
+
+@pytest.mark.long
+@pytest.mark.alone
+@pytest.mark.parametrize("limits", [Limits(10, 1), Limits(1000, 0.25)], ids=["links", "cpus"])
+def test_the_figures_of_saturated_hosts_agree_and_stay_within_their_limits(
+    bed: Testbed, tmp_path: Path, limits: Limits
+) -> None:
+    bed.set_limits(limits)
+    try:
+        with _sweep(bed, tmp_path, "request_bytes=1000") as sweep:
+            runs = runs_in(sweep.rows().reset_index())
+    finally:
+        bed.set_limits(LIMITS)
+    assert [run["outcome"] for run in runs] == ["ok", "ok"]
+    for run in runs:
+        tables = {name: store.measurements(name, sweep.out, [run["run_id"]]) for name in TABLES}
+        assert_conserved(run, tables)
+
+
+@pytest.mark.long
+def test_repeats_on_faster_links_are_kept_apart(bed: Testbed, tmp_path: Path) -> None:
+    settings = "protocol=jpaxos", LIGHT
+    with _sweep(bed, tmp_path, *settings) as sweep:
+        sweep.rows()
+    bed.set_limits(LIMITS._replace(rate_mbit_s=2 * LIMITS.rate_mbit_s))
+    try:
+        with _sweep(bed, tmp_path, *settings, "repeats=2") as sweep:
+            runs = sweep.rows()
+    finally:
+        bed.set_limits(LIMITS)
+    assert is_on_other_hardware(runs).tolist() == [False, True]
+    assert runs["host_cpu_id"].nunique() == 1
+    assert sweep.ended.code == 0
 
 
 @pytest.mark.long

@@ -6,9 +6,12 @@ from typing import Any
 import pandas as pd
 import pytest
 
+from experiments.analysis.real_cores import CoreKind, cores_by_kind
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.warnings.hardware_rules import ABOUT_HARDWARE
 from experiments.text import tags
 from experiments.text.headline import WORDS_MAX, count_words, headline_of
+from experiments.text.methods import about_systems
 from tests.support.facts import numbers
 from tests.support.sweeps import analysed, speedup_by_hosts, sweep_of, without_noise
 
@@ -36,6 +39,52 @@ def test_a_test_bed_names_its_link_rate_and_its_quota() -> None:
     runs = sweep_of().assign(machines=1.0, host_cores=0.25, ray_cores=0.01)
     assert numbers(*tags.places(runs)) == ["0.25"]
     assert numbers(*tags.places(runs.assign(link_mbit_s=[20.0, 50.0]))) == ["20", "50", "0.25"]
+
+
+NODES = {"machines": 4.0, "own_node": 1.0, "cores": 2}
+
+
+@pytest.mark.parametrize(
+    ("columns", "expected"),
+    [
+        ({"host_cores": 8.0}, {CoreKind.UNPINNED: 8}),
+        ({"host_cores": 1.0, "cores_per_host": 1}, {CoreKind.PINNED: 1}),
+        ({"host_cores": 0.5, "throttled_share": 0.0}, {CoreKind.QUOTA: 0.5}),
+        ({"host_cores": 0.5, "throttled_share": 0.0, "cores_per_host": 1}, {CoreKind.QUOTA: 0.5}),
+        ({"host_cores": 2.0, "machines": 1.0}, {CoreKind.SHARED: 2}),
+        (
+            {"host_cores": 1.0, "cores_per_host": 1, "machines": 1.0},
+            {CoreKind.PINNED: 1, CoreKind.SHARED: 2},
+        ),
+        ({"host_cores": 8.0, "egress_mbit_s": 100.0}, {}),
+    ],
+)
+def test_the_tags_and_the_methods_state_the_cores_of_real_hosts(
+    columns: dict[str, Any], expected: dict[CoreKind, float]
+) -> None:
+    runs = sweep_of().assign(**NODES | columns)
+    assert {kind: cores.max() for kind, cores in cores_by_kind(runs).items()} == expected
+    amounts = [f"{cores:g}" for cores in expected.values()]
+    assert [each for each in numbers(*tags.places(runs)) if each != "4"] == amounts
+    assert numbers(" ".join(about_systems.hosts(runs))) == amounts
+
+
+@pytest.mark.parametrize(
+    ("columns", "rule"),
+    [
+        ({"clients_apart": 0.0}, "clients-on-hosts"),
+        ({"clients_apart": 1.0}, ""),
+        ({"clients_apart": 0.0, "nodes": 1}, ""),
+        ({"limited_by": "machine", "machine_share": 0.99}, "saturated-machine"),
+        ({"limited_by": "CPU", "machine_share": 0.99}, "saturated-machine"),
+        ({"limited_by": "CPU", "machine_share": 0.99, "throttled_share": 0.9}, ""),
+        ({"limited_by": "uplink", "machine_share": 0.99}, ""),
+    ],
+)
+def test_what_real_hosts_had_to_share_is_a_tag(columns: dict[str, Any], rule: str) -> None:
+    sweep = Sweep(sweep_of().assign(**NODES | {"machines": 1.0} | columns))
+    shown = {tag.text for tag in headline_of(sweep, sweep.table()).tags}
+    assert "".join(name for name in ABOUT_HARDWARE if tags.rule_name(name) in shown) == rule
 
 
 @pytest.mark.parametrize(("delay_ms", "is_named"), [(0.1, False), (30.0, True)])

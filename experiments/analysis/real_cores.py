@@ -1,0 +1,40 @@
+"""Says which real cores the unmodelled hosts of some runs had."""
+
+from enum import Enum, auto
+
+import pandas as pd
+
+from experiments.metrics.bottlenecks.host_resources import OF_THE_MODEL
+
+
+class CoreKind(Enum):
+    """How a host got its cores."""
+
+    QUOTA = auto()
+    """Its node had a CPU quota."""
+    PINNED = auto()
+    """It was pinned by `cores_per_host`, and no quota was tighter."""
+    UNPINNED = auto()
+    """It could use all cores of its node."""
+    SHARED = auto()
+    """All hosts competed for one machine, or more cores were pinned than it has."""
+
+
+def cores_by_kind(runs: pd.DataFrame) -> dict[CoreKind, "pd.Series[float]"]:
+    """Return the cores of the runs of each kind that occurs: per host, or in all if `SHARED`."""
+    runs = runs[runs["host_cores"].notna() & ~runs[list(OF_THE_MODEL)].any(axis=1)]
+    cores = runs["host_cores"]
+    is_pinned = runs["cores_per_host"].between(1, cores)
+    has_own_quota = runs["throttled_share"].notna() & (runs["own_node"] > 0)
+    has_quota = ~is_pinned & (has_own_quota | runs["ray_cores"].notna())
+    is_unlimited = ~(is_pinned | has_quota)
+    is_one_machine = (runs["machines"] == 1) | (runs["nodes"] == 1) & runs["machines"].isna()
+    is_overbooked = is_pinned & (runs["replicas"] * cores > runs["cores"])
+    is_shared = is_one_machine & (is_unlimited | is_overbooked)
+    by_kind = {
+        CoreKind.QUOTA: cores[has_quota],
+        CoreKind.PINNED: cores[is_pinned],
+        CoreKind.UNPINNED: cores[is_unlimited & ~is_one_machine],
+        CoreKind.SHARED: cores.where(is_unlimited, runs["cores"])[is_shared],
+    }
+    return {kind: amounts for kind, amounts in by_kind.items() if len(amounts)}
