@@ -67,7 +67,10 @@ FULL_LINK_SHARE = 0.92
 """An unmodelled link with this utilization is the busiest resource, however busy the CPUs are."""
 
 SLOW_READER_SHARE = 0.85
-"""An actor with this utilization of its CPU reads late, and so Linux acknowledges late."""
+"""An actor with this utilization of its CPU reads late, and so Linux acknowledges late.
+
+So does an actor that waits for a core.
+"""
 
 CORE_WAIT_SHARE_MIN = 0.15
 """A busy machine holds back an actor that waits for a core for this share of the time."""
@@ -172,7 +175,10 @@ def _measure_unmodelled(
     )
 
     cpu_shares = np.r_[utilizations[Cause.CPU], physical_cores, nodes["quota_share"]]
-    has_slow_reader = (cpu_shares >= SLOW_READER_SHARE).any()
+    lacks_core = nodes["core_wait_share"] >= CORE_WAIT_SHARE_MIN
+    if is_external(run):  # The waits of its processes cannot be seen.
+        lacks_core |= nodes["machine_share"] >= SLOW_READER_SHARE
+    has_slow_reader = (cpu_shares >= SLOW_READER_SHARE).any() or lacks_core.any()
     wait_shares = nodes["queued_share" if has_slow_reader else "congested_share"]
     congestion, client_link_share = _links_by_congestion(
         usage, nodes.assign(wait_share=wait_shares)

@@ -81,6 +81,21 @@ def test_a_run_on_real_hosts_names_its_bottleneck(samples: dict[str, Any], limit
 
 
 @pytest.mark.parametrize(
+    ("idle_s", "waits", "limit"),
+    [
+        (0.0, LATE_ACKS, "machine"),
+        (0.1, LATE_ACKS, "undetermined"),
+        (0.0, FULL_QUEUE, "uplink of the leader"),
+    ],
+)
+def test_late_acknowledgements_of_a_reader_without_a_core_do_not_blame_a_link(
+    idle_s: float, waits: Samples, limit: str
+) -> None:
+    hosts = {"machine_idle_s": idle_s, "core_wait_s": 0.03}
+    assert bottleneck_name(run_with(hosts, traffic(532, 266) | waits)) == limit
+
+
+@pytest.mark.parametrize(
     ("of_host_0", "limit"),
     [({}, "uplink of every host"), (QUOTA | {"quota_cpu_s": 0.02}, "lagging follower, host 0")],
 )
