@@ -25,7 +25,7 @@ from experiments.analysis.sweep_pair import SweepPair
 from experiments.analysis.warnings.result_checks import group_by_rule
 from experiments.errors import InputError, exporting
 from experiments.schema.points import POINT, varying_settings
-from experiments.schema.validity import is_valid
+from experiments.schema.validity import has_failed, is_unsafe
 from experiments.terminal import Terminal, visible
 from experiments.text.headline import headline_of
 from experiments.text.methods.paragraph import methods_paragraph
@@ -74,7 +74,7 @@ class Results:
     @property
     def failures(self) -> pd.DataFrame:
         """The runs that failed or violated safety. `outcome` and `safety` give the reasons."""
-        return self.runs[~is_valid(self.runs)]
+        return self.runs[has_failed(self.runs) | is_unsafe(self.runs)]
 
     @cached_property
     def points(self) -> pd.DataFrame:

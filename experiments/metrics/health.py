@@ -22,7 +22,7 @@ from actors.host_limits.timeouts import timeout_conflict
 from actors.protocols.clients.latency_histogram import bucket_value_s, percentile_s
 from experiments.metrics.window_latency import histogram, window_bins
 from experiments.schema.rows import Run, cell
-from experiments.schema.validity import OK
+from experiments.schema.validity import OK, OTHER_HARDWARE
 from experiments.suite.run_config import BIN_S, RunConfig
 
 Tables = Mapping[str, pd.DataFrame]
@@ -179,6 +179,8 @@ def trouble(run: Run) -> str:
 
 def failure_reason(run: Run) -> str:
     """Return why a run is not valid, by its row: how it failed, or what was not safe."""
+    if run["outcome"].startswith(OTHER_HARDWARE):
+        return run["outcome"]
     if run["outcome"] != OK:
         return f"failed: {run['outcome']}"
     return "unsafe: " + "; ".join(filter(None, (trouble(run), run["safety"])))

@@ -7,8 +7,8 @@ from experiments.schema.rows import Run, is_external
 
 OK = "ok"
 
-OTHER_HARDWARE = "it is kept apart, because it had "
-"""How readers see the outcome of a run on other hardware begin. Its stored row is unchanged."""
+OTHER_HARDWARE = "other hardware: "
+"""Begins the outcome that readers see for a run on other hardware. Its stored row is unchanged."""
 
 
 def is_valid(runs: pd.DataFrame) -> "pd.Series[bool]":

@@ -124,6 +124,7 @@ def test_every_reader_shows_one_hardware_and_names_the_other(tmp_path: Path) -> 
     (tag,) = (each for each in headline_of(sweep, sweep.table()).tags if "--out" in each.detail)
     assert numbers(tag.text) == ["2"]
     assert numbers(tag.detail)[:3] == ["2", "25", "10"]
+    assert results, "nothing has failed"
     summary = summarize(sweep, "")
     assert (summary.failed, summary.unsafe, numbers(summary.where)[0]) == (0, 0, "10")
     assert is_valid(store.all_runs(folder)).all(), "the stored rows are unchanged"
