@@ -1,7 +1,9 @@
 """Plots each host's CPU load and network traffic, as utilization or as cost per request.
 
-A few hosts get a bar each, which stacks the host's two *roles*: its replica and, in some protocols,
-its coordinator. More hosts become dots in one row per point, so the figure does not grow with them.
+A few hosts get a bar each, which stacks its *roles*: its replica, in some protocols its
+coordinator, and any clients that share its link.
+
+More hosts become dots in one row per point, so the figure does not grow with them.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -30,6 +32,7 @@ from dashboards.figures.drawing.horizontal_bars import (
 from dashboards.figures.drawing.layout import AUTOMATIC, Panel, View
 from dashboards.figures.style import theme
 from experiments.analysis import (
+    CLIENTS,
     actor_usage_by_run,
     capacities_by_host,
     has_real_hosts,
@@ -59,7 +62,7 @@ _RESOURCES = {
     "network_mbit_s_out": _Resource("Outbound", "Mbit/s", "bytes/request", 1e6 / 8),
 }
 _PERCENT = "% of capacity"
-_OPACITY_BY_ROLE = {"replica": 1.0, "coordinator": 0.6}
+_OPACITY_BY_ROLE = {"replica": 1.0, "coordinator": 0.6, CLIENTS: 0.3}
 
 _BARS_MAX = 10
 """A figure with more hosts, in all its points together, draws them as dots."""
@@ -88,7 +91,7 @@ def usage_of_hosts(
     layout = place_at_highest_load(runs, view)
     runs = runs[runs["run_id"].isin(layout.points["run_id"])]
     counters = counters[counters["run_id"].isin(runs["run_id"])]
-    used = _usage_by_role(runs, counters)
+    used = _usage_by_role(runs, counters, scale)
     resources = [key for key in _RESOURCES if used[key].notna().any()] or list(_RESOURCES)
     units = {key: _unit(runs, key, scale) for key in resources}
     if scale == PER_REQUEST:
@@ -117,9 +120,12 @@ def usage_of_hosts(
 # --- Numbers ------------------------------------------------------------------------------------
 
 
-def _usage_by_role(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
+def _usage_by_role(
+    runs: pd.DataFrame, counters: pd.DataFrame, scale: str = UTILIZATION
+) -> pd.DataFrame:
     """Return the usage per run, host and role. `lead_share` describes the host, not the role."""
-    used = actor_usage_by_run(runs, counters)
+    # Clients load a link that they share, but are no part of a request's cost.
+    used = actor_usage_by_run(runs, counters, with_clients=scale != PER_REQUEST)
     used = used.sort_values("role", key=lambda roles: roles != "replica", kind="stable")
     return used.merge(lead_shares_by_run(runs, counters), on=["run_id", "host"])
 
@@ -289,4 +295,6 @@ def _bar_legend(used: pd.DataFrame) -> Iterator[go.Scatter]:
     """Yield an entry per role. The bars' names identify the protocols."""
     if len(used) and varies(used["role"]):
         for role, opacity in _OPACITY_BY_ROLE.items():
-            yield legend_entry(role, marker={"symbol": "square", "size": 12, "opacity": opacity})
+            if (used["role"] == role).any():
+                marker = {"symbol": "square", "size": 12, "opacity": opacity}
+                yield legend_entry(role, marker=marker)

@@ -77,6 +77,7 @@ if TYPE_CHECKING:
     from experiments.metrics.group_leaders import groups_led
     from experiments.metrics.health import FAULTS
     from experiments.metrics.host_usage import (
+        CLIENTS,
         actor_usage_by_run,
         follow_leader,
         has_single_leader,

@@ -17,6 +17,11 @@ from experiments.schema.rows import RunOrPoint, runs_in
 USAGE = ("cpu_cores", "network_mbit_s_out", "network_mbit_s_in")
 """Usage of a host in the window: busy cores, and Mbit/s to and from other hosts."""
 
+CLIENTS = "clients"
+"""In place of an actor's role, for the clients on a host's node."""
+
+_TRAFFIC = USAGE[1:]
+
 
 def usage_by_host(counters: pd.DataFrame, warmup_s: float, duration_s: float) -> pd.DataFrame:
     """Return what each host of one run used in the window: host, leads (bool) and `USAGE`.
@@ -54,6 +59,26 @@ def split_by_actor_role(counters: pd.DataFrame, warmup_s: float, duration_s: flo
     shares = shares.fillna(dict.fromkeys(USAGE, is_replica))  # A host may have sent no frame.
     totals = _usage(samples, warmup_s, duration_s)[list(USAGE)]
     return shares.mul(totals, level="host").reset_index()
+
+
+def split_with_clients(counters: pd.DataFrame, warmup_s: float, duration_s: float) -> pd.DataFrame:
+    """Return `split_by_actor_role` with traffic that adds up to links that clients share, too.
+
+    The role `CLIENTS` gets what the host's frames leave of its interface. Frames can also exceed
+    it, because those of local clients never cross the link.
+    """
+    parts = split_by_actor_role(counters, warmup_s, duration_s)
+    samples = counters[counters["host"] >= 0]
+    nodes = samples.reindex(columns=["host", "own_node", "has_clients", "interface_bytes_out"])
+    with_links = nodes.dropna(subset="interface_bytes_out").query("own_node > 0")
+    if with_links["host"].nunique() < 2 or not with_links["has_clients"].any():
+        return parts
+    links = _usage(samples.assign(has_clients=0.0), warmup_s, duration_s)[list(_TRAFFIC)]
+    own = parts.groupby("host")[list(_TRAFFIC)].sum()
+    share_on_link = (links / own).clip(upper=1.0).fillna(1.0)
+    parts[list(_TRAFFIC)] *= share_on_link.loc[parts["host"]].to_numpy()
+    rest = (links - own).clip(lower=0.0).rename_axis("host").reset_index()
+    return pd.concat([parts, rest.assign(role=CLIENTS)], ignore_index=True)
 
 
 def with_interface_traffic(counters: pd.DataFrame) -> pd.DataFrame:
@@ -208,10 +233,13 @@ def usage_by_run(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
     return pd.concat([empty_table.assign(run_id=""), *tables], ignore_index=True)
 
 
-def actor_usage_by_run(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
-    """Return `split_by_actor_role` of every run in `runs`, with its run_id."""
+def actor_usage_by_run(
+    runs: pd.DataFrame, counters: pd.DataFrame, *, with_clients: bool
+) -> pd.DataFrame:
+    """Return `split_by_actor_role` or `split_with_clients` of every run, with its run_id."""
+    split = split_with_clients if with_clients else split_by_actor_role
     tables = [
-        split_by_actor_role(rows, *span).assign(run_id=run_id)
+        split(rows, *span).assign(run_id=run_id)
         for run_id, rows, *span in _counters_of_runs(runs, counters[counters["host"] >= 0])
     ]
     if not tables:

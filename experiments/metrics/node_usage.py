@@ -29,7 +29,7 @@ _COUNTS = (
 _MEASURED = (
     "quota_share", "throttled_share", "throttled_s", "ray_cores", "machine_share", "link_share",
     "congested_share", "queued_share", "core_wait_share", "own_quota", "network_mbit_s_out",
-    "network_mbit_s_in",
+    "network_mbit_s_in", "actor_cores",
 )  # fmt: skip
 _NO_NODES = pd.DataFrame(columns=["host", *_GAUGES, *_MEASURED], dtype=float)
 
@@ -39,7 +39,7 @@ class NodeLoad(NamedTuple):
 
     host_cores: float = math.nan
     cpu_share: float = math.nan
-    """`quota_share` if the node has a CPU quota, and otherwise `machine_share`."""
+    """`quota_share` under a quota, or else `machine_share`. After a run, a pinned host's own."""
     link_share: float = math.nan
     network_mbit_s_out: float = math.nan
     network_mbit_s_in: float = math.nan
@@ -54,6 +54,7 @@ def usage_by_node(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
     - `quota_share`: the utilization of the CPU quota, by all processes of the node.
     - `throttled_share`, `throttled_s`: the share of the periods in which the quota was used up, and
       the time for which processes then waited.
+    - `actor_cores`: the cores used by the host's actors.
     - `ray_cores`: the quota used by processes other than the host's actors.
     - `machine_share`: the utilization of all cores of the machine.
     - `core_wait_share`: the share of the time in which the actor was ready, but had no core.
@@ -69,7 +70,12 @@ def usage_by_node(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
 def load_by_actor(config: RunConfig, counters: pd.DataFrame) -> dict[str, NodeLoad]:
     """Return the load in the measurement window, by each actor that has measured its node."""
     nodes = _usage_by_actor(config, counters)
-    loads = nodes.assign(cpu_share=nodes["quota_share"].fillna(nodes["machine_share"]))
+    cpu_share = nodes["quota_share"].fillna(nodes["machine_share"])
+    if config.cores_per_host:
+        has_own_node = (nodes["host"] >= 0) & (nodes["own_node"] > 0)
+        is_pinned = has_own_node & ~(nodes["quota_cores"] <= nodes["host_cores"])
+        cpu_share = cpu_share.mask(is_pinned, nodes["actor_cores"] / nodes["host_cores"])
+    loads = nodes.assign(cpu_share=cpu_share)
     rows = loads[list(NodeLoad._fields)].to_numpy().tolist()
     return dict(zip(nodes.index, map(NodeLoad._make, rows), strict=True))
 
@@ -119,7 +125,7 @@ def _usage_by_actor(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
     has_quota = nodes["quota_cores"].notna()
     throttled_share = (sums["quota_exhausted_s"] / real_s).clip(upper=1.0).where(has_quota)
     used_cores = (sums["quota_cpu_s"] / real_s).where(sums["quota_cpu_s"] > 0)
-    ray_cores = used_cores - nodes["host"].map(actors_s) / real_s
+    actor_cores = nodes["host"].map(actors_s) / real_s
     link_bytes = sums[["interface_bytes_out", "interface_bytes_in"]].max(axis=1)
     # Linux also counts the time in which the actor waits for its quota.
     wait_s = (sums["core_wait_s"] - sums["quota_exhausted_s"]).clip(lower=0.0)
@@ -133,7 +139,8 @@ def _usage_by_actor(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
         quota_share=np.fmax(used_cores / nodes["quota_cores"], throttled_share),
         throttled_share=throttled_share,
         throttled_s=sums["throttled_s"].where(has_quota),
-        ray_cores=ray_cores.clip(lower=0.0).where(own_quota),
+        actor_cores=actor_cores,
+        ray_cores=(used_cores - actor_cores).clip(lower=0.0).where(own_quota),
         machine_share=sums["machine_busy_s"] / (sums["machine_busy_s"] + sums["machine_idle_s"]),
         core_wait_share=(wait_s / real_s).where(sums["core_wait_s"] > 0),
         link_share=link_bytes * 8e-6 / real_s / nodes["link_mbit_s"],
