@@ -69,11 +69,12 @@ class NodeLease:
 
     def __init__(self, sweep: str = "", workers_min: int = 0) -> None:
         self.busy_cpus: BusyCpus = {}
-        """What other jobs used when the nodes were last seen. Empty without an autoscaler."""
+        """What other jobs used when the nodes were last seen."""
         self.ignores_labels = False
         """Whether the autoscaler chooses worker groups without regard to their labels."""
         self._sweep = sweep
         self._workers_min = workers_min
+        self._has_autoscaler = False
         self._was_met = False
         self._holds: dict[str, PlacementGroup] = {}
         self._refusals: dict[Request, _Refusal] = {}
@@ -82,10 +83,14 @@ class NodeLease:
         """Request and hold the nodes of a demand. Return all nodes once it is met or refused.
 
         The cluster may still be too small. Refused requests back off, unless the fit is below
-        `fit_min`. Without an autoscaler, return at once.
+        `fit_min`. Without an autoscaler, only look at the nodes.
         """
         if (report := cluster_status.autoscaler_report()) is None:
-            return _nodes_for(demand)
+            nodes = _nodes_for(demand)
+            # With one node, a run cannot avoid busy CPUs.
+            self.busy_cpus = self._busy_after_release(nodes) if len(nodes) > 1 else {}
+            return nodes
+        self._has_autoscaler = True
         self.ignores_labels = report.version == 1
         nodes = self._hold_after_release(demand)
         paused: set[Request] = set()
@@ -96,6 +101,17 @@ class NodeLease:
         NodeLease.has_awaited_workers = True
         self._was_met = not self._unmet(demand, nodes)
         return nodes
+
+    def hold(self, node_ids: Iterable[str]) -> None:
+        """Keep the autoscaler, if there is one, from removing these nodes."""
+        if not self._has_autoscaler:
+            return
+        for name in set(node_ids) - self._holds.keys():
+            self._holds[name] = placement_group(
+                [HOLD_BUNDLE],
+                name=ray_name(self._sweep, "hold"),
+                bundle_label_selector=[{"ray.io/node-id": name}],
+            )
 
     def is_crowded_out(self, demand: Demand) -> bool:
         """Return whether the last `acquire` met a demand that is no longer met."""
@@ -130,15 +146,18 @@ class NodeLease:
         return nodes
 
     def _hold_after_release(self, demand: Demand) -> Nodes:
-        """Return `_hold`, once it is clear that newly busy CPUs are not those of our last run."""
-        before = self.busy_cpus
-        deadline_s = time.monotonic() + RELEASE_S
-        nodes = _nodes_for(demand)
-        while time.monotonic() < deadline_s and any(
-            cpus > before.get(name, 0) for name, cpus in _busy_cpus(nodes).items()
-        ):
-            time.sleep(POLL_S)
+        self._busy_after_release(_nodes_for(demand))
         return self._hold(demand)
+
+    def _busy_after_release(self, nodes: Nodes) -> BusyCpus:
+        """Return the busy CPUs, once it is clear that new ones are not those of our last run."""
+        deadline_s = time.monotonic() + RELEASE_S
+        while True:
+            busy = _busy_cpus(nodes)
+            has_grown = any(cpus > self.busy_cpus.get(name, 0) for name, cpus in busy.items())
+            if not has_grown or time.monotonic() >= deadline_s:
+                return busy
+            time.sleep(POLL_S)
 
     def _hold(self, demand: Demand, own_cpus: float = 0.0) -> Nodes:
         """Add a demand's nodes to the held ones, let draining nodes go, and return all nodes."""
@@ -147,12 +166,7 @@ class NodeLease:
         _remove([self._holds.pop(name) for name in self._holds.keys() - nodes.keys()])
         held_first = {name: nodes[name] for name in self._holds} | nodes
         for_hosts, for_clients = demand.assign(free_part(held_first, self.busy_cpus))
-        for name in (for_hosts | for_clients).keys() - self._holds.keys():
-            self._holds[name] = placement_group(
-                [HOLD_BUNDLE],
-                name=ray_name(self._sweep, "hold"),
-                bundle_label_selector=[{"ray.io/node-id": name}],
-            )
+        self.hold(for_hosts | for_clients)
         return nodes
 
     def _unmet(self, demand: Demand, nodes: Nodes) -> set[Request]:

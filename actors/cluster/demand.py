@@ -21,6 +21,7 @@ class RayNode(NamedTuple):
     """Its physical cores. They are surveyed only for pinned runs."""
     address: str = ""
     """Its IP address."""
+    is_head: bool = False
 
 
 class Place(NamedTuple):
@@ -49,7 +50,9 @@ class Fit(IntEnum):
     """Hosts share nodes."""
     HOSTS_APART = 2
     """Hosts are on distinct nodes, but share them with clients."""
-    ALL_APART = 3
+    CLIENTS_CROWDED = 3
+    """Clients have nodes of their own, but share CPUs there."""
+    ALL_APART = 4
 
 
 class Demand(NamedTuple):
@@ -77,7 +80,9 @@ class Demand(NamedTuple):
         for_hosts, for_clients = self.assign(nodes)
         if len(for_hosts) < len(self.hosts):
             return Fit.NONE if self.is_strict else Fit.SHARED
-        return Fit.HOSTS_APART if self._unplaced_clients(for_clients) else Fit.ALL_APART
+        if not self._unplaced_clients(for_clients):
+            return Fit.ALL_APART
+        return Fit.CLIENTS_CROWDED if for_clients else Fit.HOSTS_APART
 
     def assign(self, nodes: Nodes) -> tuple[Nodes, Nodes]:
         """Choose distinct nodes for the hosts, and others for the clients, while nodes remain.
@@ -85,7 +90,7 @@ class Demand(NamedTuple):
         Among equal nodes, the earlier ones are chosen.
         """
         client_cpus = {
-            name: self._client_room(node) if self.clients.matches(node.labels) else 0
+            name: self.client_room(node) if self.clients.matches(node.labels) else 0
             for name, node in nodes.items()
         }
         worst_for_clients = sorted(nodes, key=client_cpus.__getitem__)
@@ -95,6 +100,10 @@ class Demand(NamedTuple):
             if client_cpus[name] and name not in for_hosts and self._unplaced_clients(for_clients):
                 for_clients[name] = nodes[name]
         return for_hosts, for_clients
+
+    def client_room(self, node: RayNode) -> int:
+        """Return how many client actors fit on a node without sharing a CPU."""
+        return min(node.cores, node.cpus) if self.is_pinned and node.cores else node.cpus
 
     def unmet_requests(self, nodes: Nodes, busy: BusyCpus) -> set[Request]:
         """Return what to ask of an autoscaler, given the nodes that it has started so far."""
@@ -122,14 +131,11 @@ class Demand(NamedTuple):
         unplaced = self._unplaced_clients(for_clients)
         if not for_clients:
             return min(1, unplaced)
-        cpus_max = max(self._client_room(nodes[name]) for name in for_clients)
+        cpus_max = max(self.client_room(nodes[name]) for name in for_clients)
         return len(for_clients) + math.ceil(unplaced / cpus_max)
 
-    def _client_room(self, node: RayNode) -> int:
-        return min(node.cores, node.cpus) if self.is_pinned and node.cores else node.cpus
-
     def _unplaced_clients(self, for_clients: Nodes) -> int:
-        return max(0, self.client_actors - sum(map(self._client_room, for_clients.values())))
+        return max(0, self.client_actors - sum(map(self.client_room, for_clients.values())))
 
     def _has_cpus(self, nodes: Nodes) -> bool:
         if self.is_modelled:

@@ -1,4 +1,4 @@
-"""Chooses the Ray node for each actor of a run, and reserves CPUs there.
+"""Reserves CPUs for the actors of a run: on the nodes of its `Layout`, or else where Ray chooses.
 
 Ray reserves resources in *placement groups*, which consist of *bundles*, each on one node. A run
 has two groups: one with a bundle for each host, and one with a bundle for each client actor. The
@@ -32,6 +32,7 @@ from actors.cluster.demand import (
 )
 from actors.cluster.errors import ClusterError
 from actors.cluster.inventory import client_nodes
+from actors.cluster.layout import Layout
 from actors.cluster.node_selector import NodeSelector
 from actors.cluster.ray_names import ray_name
 from actors.protocols.config import WorkloadConfig
@@ -59,6 +60,8 @@ MODELLED_ACTORS_PER_CPU = 1000
 In effect there is no limit. If the real cores fall behind the model, the run is slowed down.
 """
 
+_NODE_WAS_LOST = "a node was lost before the run started"
+
 
 class PlacementConfig(NamedTuple):
     """Settings that say on which nodes the actors of a run may be placed."""
@@ -68,8 +71,10 @@ class PlacementConfig(NamedTuple):
     host_selectors: Sequence[NodeSelector] = (NodeSelector(),)
     """One for all hosts, or one for each."""
     client_selector: NodeSelector = NodeSelector()
+    layout: Layout | None = None
+    """The node of each actor. Without it, any nodes that match the selectors will do."""
     fit_min: Fit = Fit.NONE
-    """The run fails rather than start with a worse placement."""
+    """Without a layout, the run fails rather than start with a worse placement."""
     busy_cpus: BusyCpus = MappingProxyType({})
     """The run is placed around these CPUs. It waits for any others that turn out to be busy."""
     sweep: str = ""
@@ -100,6 +105,7 @@ class PlacementGroups:
     def __init__(self, config: WorkloadConfig, placement: PlacementConfig) -> None:
         self._config = config
         self._demand = placement.demand(config)
+        self._layout = placement.layout
         self._fit_min = placement.fit_min
         self._busy_cpus = placement.busy_cpus
         self._sweep = placement.sweep
@@ -125,6 +131,8 @@ class PlacementGroups:
 
     def prefer(self, wanted: Mapping[NodeId, str]) -> None:
         """Swap the bundles of actors with equal selectors, so that they get the `wanted` nodes."""
+        if self._layout is not None:
+            return
         self._swap_bundles("replica", self._demand.hosts, wanted)
         clients = [self._demand.clients] * self._demand.client_actors
         self._swap_bundles("client_actor", clients, wanted)
@@ -177,11 +185,23 @@ class PlacementGroups:
     async def _try_reserve(self) -> bool:
         """Reserve CPUs for hosts, then for client actors; return whether both succeeded in time."""
         self._reachable = await ray_nodes.reachable_nodes()
+        if self._layout is not None:
+            return await self._reserve_layout(self._layout)
         nodes = free_part(self._reachable, self._busy_cpus)
         if self._demand.fit(nodes) < self._fit_min:
-            raise ClusterError("a node was lost before the run started")
+            raise ClusterError(_NODE_WAS_LOST)
         nodes = self._choose_bundle(nodes)
         return await self._reserve_hosts(nodes) and await self._reserve_clients(nodes)
+
+    async def _reserve_layout(self, layout: Layout) -> bool:
+        if not layout.nodes <= self._reachable.keys():
+            raise ClusterError(_NODE_WAS_LOST)
+        hosts = [frozenset({node}) for node in layout.hosts]
+        clients = [frozenset({node}) for node in layout.clients]
+        if not await self._reserve("hosts", hosts, "SPREAD", RETRY_S):
+            return False
+        bundle = {"CPU": layout.cpus_per_client}
+        return await self._reserve("client_actors", clients, "SPREAD", RETRY_S, bundle)
 
     def _choose_bundle(self, nodes: Nodes) -> Nodes:
         """Choose the size of a bundle: a whole CPU, or a tiny share if modelled hosts lack CPUs.
@@ -224,8 +244,6 @@ class PlacementGroups:
         if shortage := describe_shortage([selector] * clients, free, "CPUs"):
             raise ClusterError(f"client actors need {shortage}")
         allowed = matching_nodes(free, selector)
-        if self._fit_min is Fit.ALL_APART and not (allowed := allowed.difference(hosts_on)):
-            raise ClusterError("the node of the clients was lost before the run started")
         spare_cores = await self._spare_cores({name: nodes[name] for name in allowed}, hosts_on)
         preferred = client_nodes(spare_cores, hosts_on, clients)
         if preferred and preferred != allowed:
@@ -244,14 +262,19 @@ class PlacementGroups:
         return {name: node.cores - per_host * hosts_on[name] for name, node in described.items()}
 
     async def _reserve(
-        self, name: Group, choices: Sequence[frozenset[str]], strategy: str, timeout_s: float
+        self,
+        name: Group,
+        choices: Sequence[frozenset[str]],
+        strategy: str,
+        timeout_s: float,
+        bundle: dict[str, float] | None = None,
     ) -> bool:
         """Create a placement group, and return whether Ray has placed it in time.
 
         `choices` has, for each bundle, the ids of the nodes on which it may be.
         """
         group = self._groups[name] = placement_group(
-            [self._bundle] * len(choices),
+            [bundle or self._bundle] * len(choices),
             strategy=strategy,
             name=ray_name(self._sweep, name),
             bundle_label_selector=[{"ray.io/node-id": f"in({','.join(ids)})"} for ids in choices],

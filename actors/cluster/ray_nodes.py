@@ -31,6 +31,8 @@ CHECKS_FAILED_MAX = 5
 CHECK_AGAIN_S = 0.5
 """How soon `is_ray_gone` retries a failed check."""
 
+_HEAD_RESOURCE = "node:__internal_head__"
+
 
 def usable_nodes() -> dict[str, RayNode]:
     """Return the nodes that have CPUs and accept work, by id."""
@@ -93,7 +95,7 @@ async def diagnose(node_id: str) -> str:
 def is_head(node_id: str) -> bool:
     """Return whether Ray's control plane runs on a node."""
     node = _find_record(node_id)
-    return node is not None and "node:__internal_head__" in node["Resources"]
+    return node is not None and _HEAD_RESOURCE in node["Resources"]
 
 
 def is_ray_there() -> bool:
@@ -143,7 +145,10 @@ def _usable_records() -> list[dict[str, Any]]:
 def _nodes_by_id(nodes: list[dict[str, Any]]) -> dict[str, RayNode]:
     return {
         node["NodeID"]: RayNode(
-            node["Labels"], int(node["Resources"]["CPU"]), address=node["NodeManagerAddress"]
+            node["Labels"],
+            int(node["Resources"]["CPU"]),
+            address=node["NodeManagerAddress"],
+            is_head=_HEAD_RESOURCE in node["Resources"],
         )
         for node in nodes
     }

@@ -61,6 +61,8 @@ class LiveMetrics:
     """
 
     def __init__(self) -> None:
+        self.waiting_for = ""
+        """The other sweeps that have the nodes of the next run."""
         self.reset()
 
     def reset(self) -> None:

@@ -125,6 +125,8 @@ def _command_row(command: RunningCommand) -> dict[str, Any]:
         share_done = progress.ended / max(1, progress.runs)
         time_left = format_duration(progress.remaining_s)
         text = f"{progress.ended} of {progress.runs} runs, about {time_left} left"
+        if progress.waiting_for:
+            text = f"{progress.ended} of {progress.runs} runs, waiting for {progress.waiting_for}"
         if progress.failed:
             text += f", {progress.failed} failed"
     elif command.is_starting:

@@ -159,7 +159,7 @@ def _stamps_within(results: ResultIndex, file: str, folder: str) -> list[tuple[s
 def _visible_state(progress: Progress, change: Change) -> list[object]:
     """Return the progress fields that matter for a kind of change."""
     state: list[object] = [progress.runs, progress.ended, progress.other_running]
-    state.append(progress.remaining_s // _TIME_STEP_S)
+    state += [progress.remaining_s // _TIME_STEP_S, progress.waiting_for]
     if run := progress.run:
         state.append(run.run_id)
         if change == Change.METRICS:

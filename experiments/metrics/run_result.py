@@ -75,6 +75,8 @@ class RunResult(NamedTuple):
     """The error bound of the split between the two network phases; nan without a breakdown."""
     clients_apart: float = math.nan
     """1 if each host had a dedicated Ray node without clients, else 0; nan for modelled hosts."""
+    layout: str = ""
+    """The Ray nodes of unmodelled hosts and their client actors, as `Layout` formats them."""
 
     def measured_config(self, config: RunConfig) -> RunConfig:
         """Return the configuration of the run, with the times of its measurement window."""

@@ -137,6 +137,7 @@ class Run(RunOrPoint):
     machines: float
     clients_apart: float
     host_cpu_id: float
+    layout: str
     clock_error_ms: float
     background_cpu_share: float
     batch_loss_share: float

@@ -104,6 +104,8 @@ class Progress(Struct, frozen=True, kw_only=True):
     """The number of other runs in progress."""
     previous_run: CurrentRun | None = None
     """The last run with lines, unless that is `run`."""
+    waiting_for: str = ""
+    """The other sweeps that have the nodes of the next run."""
 
     @property
     def title(self) -> str:

@@ -9,13 +9,12 @@ from typing import Any
 import pandas as pd
 from msgspec import Struct
 
+from actors.cluster.layout import ID_DIGITS
 from experiments.storage import store
 from experiments.storage.table_files import digests_of
 
 Row = Mapping[Any, Any]
 """A row of the table `placement`. pandas types its keys as Hashable."""
-
-_ID_DIGITS = 6
 
 
 class PlacedNode(Struct, frozen=True, kw_only=True):
@@ -88,7 +87,7 @@ def _node(actors: Sequence[Row], nodes_at: Mapping[str, int]) -> PlacedNode:
 
     address, node_id = actors[0]["address"], actors[0]["node_id"]
     return PlacedNode(
-        name=address if nodes_at[address] == 1 else f"{address} ({node_id[-_ID_DIGITS:]})",
+        name=address if nodes_at[address] == 1 else f"{address} ({node_id[-ID_DIGITS:]})",
         node_id=node_id,
         cpus=actors[0]["cpus"],
         host_cores=measure("host_cores"),

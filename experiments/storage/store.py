@@ -121,6 +121,7 @@ ADDED_COLUMNS = {
     "replicas_behind": "",
     "machines": math.nan,
     "clients_apart": math.nan,
+    "layout": "",
     "precision": 0.0,
     "revision": 0,
 }

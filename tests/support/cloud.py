@@ -1,5 +1,6 @@
 """A mock cluster in virtual time, whose launches are decided by Ray's real demand scheduler."""
 
+from collections.abc import Collection
 from itertools import count
 from types import SimpleNamespace
 from typing import Any, Literal, NamedTuple
@@ -16,6 +17,7 @@ from ray.core.generated.instance_manager_pb2 import Instance, NodeKind
 from actors.cluster import autoscaler, cluster_status, ray_nodes
 from actors.cluster.cluster_status import AutoscalerReport
 from actors.cluster.demand import Fit, Nodes, RayNode
+from actors.cluster.node_locks import NodeLocks
 from experiments.runner.on_ray import sweep_nodes
 from experiments.suite.run_config import RunConfig
 
@@ -48,6 +50,8 @@ class Cloud:
         self.is_reporting = True
         self.busy_cpus: dict[str, float] = {}
         """What other jobs use, by node."""
+        self.rivals: dict[str, tuple[str, float]] = {}
+        """The other sweep that has locked a node, and until when."""
         self.placement_groups: list[_PlacementGroup] = []
         self._launched: dict[str, tuple[str, float]] = {}
         """The group of each node, and when it joins."""
@@ -59,6 +63,8 @@ class Cloud:
         monkeypatch.setattr(autoscaler.NodeLease, "has_awaited_workers", False)
         monkeypatch.setattr(autoscaler, "placement_group", self._create)
         monkeypatch.setattr(autoscaler, "remove_placement_group", self.placement_groups.remove)
+        monkeypatch.setattr(NodeLocks, "rivals", self._rivals)
+        monkeypatch.setattr(NodeLocks, "try_take", lambda _, names: not self._rivals(names))
         monkeypatch.setattr(ray_nodes, "answering_nodes", self.nodes)
         monkeypatch.setattr(ray_nodes, "is_ray_there", lambda: True)
         monkeypatch.setattr(ray_nodes, "worker_count", lambda: len(self.nodes()))
@@ -87,6 +93,10 @@ class Cloud:
 
     def held(self) -> set[str]:
         return {group.selectors[0]["ray.io/node-id"] for group in self.placement_groups}
+
+    def _rivals(self, names: Collection[str]) -> dict[str, str]:
+        locks = self.rivals.items()
+        return {name: who for name, (who, end_s) in locks if name in names and self.now_s < end_s}
 
     def _node(self, name: str) -> RayNode:
         group, _ = self._launched[name]

@@ -49,7 +49,7 @@ class Scheduler:
         }
 
     def _make(self, bundles: list[object], **options: Any) -> "Group":
-        self.requests.append(options)
+        self.requests.append(options | {"bundles": bundles})
         allowed = [
             each["ray.io/node-id"].removeprefix("in(").removesuffix(")").split(",")
             for each in options["bundle_label_selector"]

@@ -172,6 +172,8 @@ def describe(sweep: WatchedSweep) -> str:
     if sweep.was_killed:
         return f"{progress.title} has stopped. To continue, run the same command again."
     done = f"{progress.ended} of {progress.runs} runs"
+    if progress.waiting_for:
+        return f"{progress.title} is waiting for {progress.waiting_for}: {done}"
     time_left = format_duration(progress.remaining_s)
     return f"{progress.title} is running: {done}, about {time_left} left"
 
@@ -204,7 +206,9 @@ def _state_of_run(progress: Progress) -> Iterator[Any]:
     """Yield the name of the current run, why it is repeated, and whose metrics follow."""
     run = progress.run
     name = run.name if run else "between two runs"
-    if progress.other_running:
+    if progress.waiting_for:
+        name = f"waiting for {progress.waiting_for} to finish measuring on the same nodes"
+    elif progress.other_running:
         name += f" and {progress.other_running} more"
     yield dmc.Text([dmc.Text("Now: ", span=True, c="dimmed"), name])
     if run and run.repeat_reason:

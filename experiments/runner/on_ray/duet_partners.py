@@ -1,15 +1,11 @@
-"""Chooses the runs that take place together as a duet, and the nodes of each."""
+"""Chooses the runs that take place together as a duet."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from itertools import zip_longest
 
 from msgspec.structs import replace
 
-from actors.cluster.demand import RayNode
-from actors.cluster.node_selector import NodeSelector
-from actors.cluster.placement import PlacementConfig
-from experiments.errors import RunFailed
 from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig
 
@@ -34,26 +30,3 @@ def duets_of(runs: Iterable[RunSpec]) -> list[list[RunSpec]]:
 
 def _by_load(runs: list[RunSpec]) -> list[RunSpec]:
     return sorted(runs, key=lambda run: run.config.clients)
-
-
-def apart(
-    placement: PlacementConfig, replicas: int, runs: int, nodes: Mapping[str, RayNode]
-) -> list[PlacementConfig]:
-    """Return a placement per run, so that no two hosts share a node.
-
-    Raise RunFailed if there are too few nodes. Runs take nodes from alternating ends, so that a
-    later duet with fewer hosts finds the idle actors of its protocols.
-    """
-    free = sorted(nodes)
-    placements = []
-    for _ in range(runs):
-        selectors = []
-        for selector in placement.of_hosts(replicas):
-            node = next((node for node in free if selector.matches(nodes[node].labels)), None)
-            if node is None:
-                raise RunFailed(f"pairing = duet needs {runs * replicas} Ray nodes for hosts")
-            free.remove(node)
-            selectors.append(NodeSelector((("ray.io/node-id", "=", node),)))
-        placements.append(placement._replace(host_selectors=selectors))
-        free.reverse()
-    return placements

@@ -88,7 +88,7 @@ class RayBackend:
         """By host selectors. Each is measured once, so that all pilots use the same value."""
         self._telemetry = telemetry
         self._address_line = address_line or AddressLine(Terminal())
-        self._nodes = SweepNodes(floor or PlacementFloor(), sweep)
+        self._nodes = SweepNodes(floor or PlacementFloor(), sweep, self._show_wait)
         self._agents = NodeAgents(sweep)
         self._pool = ActorPool()
 
@@ -107,8 +107,9 @@ class RayBackend:
     def run_all(self, runs: Iterable[RunSpec]) -> Iterator[RunEvent]:
         """Execute runs one at a time, since each needs the machines for itself.
 
-        Only the runs of a duet run together. A run or duet that loses a node is retried once the
-        node is replaced, and likewise if another job takes its CPUs. A single run is also retried:
+        Only the runs of a duet run together. Other sweeps on the same nodes wait until the last
+        run has ended. A run or duet that loses a node is retried once the node is replaced, and
+        likewise if another job takes its CPUs. A single run is also retried:
 
         - with twice the dilation, if the machine was too slow for the modelled hosts;
         - with twice the dilation, once, if the machine kept the hosts from their peak;
@@ -119,7 +120,8 @@ class RayBackend:
         or if a lost node is not replaced.
         """
         paired = []
-        with noticing_lost_head():
+        with noticing_lost_head(), ExitStack() as turn:
+            turn.callback(self._nodes.end_turn)
             for run in runs:
                 if run.config.pairing == "duet":
                     paired.append(run)
@@ -142,8 +144,7 @@ class RayBackend:
             has_verdict = any(result.safety for result in results)
             is_final = has_verdict or losses == NODE_LOSSES_MAX or ray_nodes.is_ray_gone()
             if is_final or not (reason := self._nodes.retry_reason([*configs.values()])):
-                clients_apart = self._nodes.clients_apart([*configs.values()])
-                results = [result._replace(clients_apart=clients_apart) for result in results]
+                results = self._nodes.with_layouts([*configs.values()], results)
                 return list(map(Ended, runs, results))
             losses += 1
             for run in runs:
@@ -193,9 +194,13 @@ class RayBackend:
             # Idle actors would keep the node alive, and it counts towards `max_workers`.
             self._pool.shut_down()
             self._agents.shut_down()
-        self._nodes.prepare([run.config for run in runs], can_grow=not self._connection.is_own)
+        self._nodes.prepare([run.config for run in runs], is_private=self._connection.is_own)
         self._print_addresses(runs[0].config)
         return [self._with_final_windows(run) for run in runs]
+
+    def _show_wait(self, rivals: str) -> None:
+        if self._telemetry is not None:
+            self._telemetry.waiting_for = rivals
 
     def _print_addresses(self, config: RunConfig) -> None:
         if self._is_cluster:

@@ -1,20 +1,31 @@
-"""Gets the nodes for each run of a sweep, and waits for the replacement of a lost node."""
+"""Gets the nodes for each run of a sweep: waits for missing ones, and for its turn on them."""
 
 import logging
-import math
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Collection, Sequence
 from functools import cached_property
+from itertools import chain
+from typing import NamedTuple
 
 from actors.cluster import cluster_status, ray_nodes
 from actors.cluster.autoscaler import NodeLease
-from actors.cluster.demand import Demand, Fit, Nodes, free_part, matching_nodes
+from actors.cluster.demand import (
+    BusyCpus,
+    Demand,
+    Fit,
+    Nodes,
+    describe_shortage,
+    free_part,
+    matching_nodes,
+)
+from actors.cluster.layout import Layout, are_clients_apart, lay_out, nodes_of
+from actors.cluster.node_locks import NodeLocks
 from actors.cluster.node_selector import NodeSelector, parse_for_hosts
 from actors.cluster.placement import PlacementConfig
 from actors.faults import schedule
-from actors.notation.formatting import counted
-from experiments.errors import ConnectionFailed
-from experiments.runner.on_ray.duet_partners import apart
+from actors.notation.formatting import counted, listed
+from experiments.errors import ConnectionFailed, RunFailed
+from experiments.metrics.run_result import RunResult
 from experiments.runner.on_ray.placement_floor import PlacementFloor
 from experiments.runner.on_ray.ray_address import launched_workers
 from experiments.suite.run_config import RunConfig
@@ -27,6 +38,7 @@ POLL_S = 1.0
 _NEEDS = {
     Fit.SHARED: "room for {hosts} and their clients",
     Fit.HOSTS_APART: "a node for each of {hosts}",
+    Fit.CLIENTS_CROWDED: "separate nodes for {hosts} and their clients",
     Fit.ALL_APART: "separate nodes for {hosts} and their clients",
 }
 
@@ -38,16 +50,121 @@ _LABELS_IGNORED = (
 _log = logging.getLogger(__name__)
 
 
-class SweepNodes:
-    """The nodes of a sweep on Ray. `configs` are always one run, or the runs of a duet."""
+class _Choice(NamedTuple):
+    """Where the runs of a demand take place."""
 
-    def __init__(self, floor: PlacementFloor, sweep: str = "") -> None:
+    demand: Demand
+    layouts: Sequence[Layout]
+    """One per run. There are none for modelled hosts, which Ray places, or if runs do not fit."""
+    node_ids: Collection[str]
+    """All nodes that the runs may use."""
+    busy_cpus: BusyCpus
+    """The CPUs that they avoid."""
+
+
+class SweepNodes:
+    """The nodes of a sweep on Ray. `configs` are always one run, or the runs of a duet.
+
+    `on_wait` gets the names of the sweeps that this one waits for, and "" when the wait ends.
+    """
+
+    def __init__(
+        self,
+        floor: PlacementFloor,
+        sweep: str = "",
+        on_wait: Callable[[str], None] = lambda _: None,
+    ) -> None:
         self._floor = floor
         self._sweep = sweep
+        self._on_wait = on_wait
+        self._locks = NodeLocks(sweep)
+        self._choice: _Choice | None = None
         self._nodes: Nodes = {}
         """The nodes at the end of the last `prepare`."""
 
-    def prepare(self, configs: Sequence[RunConfig], *, can_grow: bool) -> None:
+    def prepare(self, configs: Sequence[RunConfig], *, is_private: bool = False) -> None:
+        """Choose the nodes of runs, and lock them until `end_turn`. Raise ConnectionFailed.
+
+        A private Ray cannot grow, and needs no locks.
+        """
+        taken: set[str] = set()  # It only grows, because Ray reports released CPUs late.
+        while True:
+            self._wait_for_nodes(configs, can_grow=not is_private)
+            if not is_private:
+                taken.update(self._locks.rivals(self._nodes))
+            self._choice = choice = self._choose(configs, taken)
+            if is_private or self._locks.try_take(choice.node_ids):
+                break
+            self._wait_for_rivals(choice.node_ids)
+        for config, layout in zip(configs, choice.layouts, strict=False):
+            self._floor.note_layout(config, layout)
+            self._lease.hold(layout.nodes)
+
+    def placements(self, configs: Sequence[RunConfig]) -> list[PlacementConfig]:
+        """Return the placement of each run. Raise RunFailed if a duet does not fit."""
+        choice = self._choice_for(configs)
+        placement = placement_of(configs[0])._replace(sweep=self._sweep)
+        if choice.layouts:
+            return [placement._replace(layout=layout) for layout in choice.layouts]
+        if len(configs) > 1:
+            lacks_cpus = describe_shortage(choice.demand.actors, self._nodes, "CPUs")
+            has_nodes = not describe_shortage(choice.demand.hosts, self._nodes, "nodes")
+            nodes = f"{len(choice.demand.hosts)} Ray nodes for hosts"
+            raise RunFailed(f"pairing = duet needs {(has_nodes and lacks_cpus) or nodes}")
+        fit_min = self._floor.fit_min(configs[0], choice.demand)
+        return [placement._replace(fit_min=fit_min, busy_cpus=choice.busy_cpus)]
+
+    def with_layouts(
+        self, configs: Sequence[RunConfig], results: Sequence[RunResult]
+    ) -> list[RunResult]:
+        """Return the results of runs, with their columns `layout` and `clients_apart`."""
+        if configs[0].is_modelled:
+            return list(results)
+        if not (layouts := self._choice_for(configs).layouts):
+            return [result._replace(clients_apart=0.0) for result in results]
+        clients_apart = float(are_clients_apart(layouts))
+        return [
+            result._replace(layout=str(layout), clients_apart=clients_apart)
+            for result, layout in zip(results, layouts, strict=True)
+        ]
+
+    def retry_reason(self, configs: Sequence[RunConfig]) -> str:
+        """Return what accident has befallen the nodes of failed runs; "" if a retry cannot help.
+
+        Unmodelled hosts that already shared nodes would have even fewer nodes in the retry.
+        """
+        demand = _demand_of(configs)
+        if not demand.is_modelled and demand.fit(self._nodes) < Fit.HOSTS_APART:
+            return ""
+        if _killed_nodes(configs[0]):
+            return ""
+        if self._nodes.keys() - ray_nodes.answering_nodes().keys():
+            return "a Ray node was lost"
+        return "another job took its CPUs" if self._lease.is_crowded_out(demand) else ""
+
+    def advice(self, configs: Sequence[RunConfig]) -> str:
+        """Return a clause for the error of runs that did not fit, or "" if there is none."""
+        demand = _demand_of(configs)
+        return self._label_advice(demand) if demand.fit(self._nodes) is Fit.NONE else ""
+
+    def has_draining_node(self) -> bool:
+        """Return whether a node has begun to drain since the last `prepare`."""
+        return bool(self._nodes and self._nodes.keys() & cluster_status.draining_nodes())
+
+    def end_turn(self) -> None:
+        """Let other sweeps use the nodes."""
+        self._locks.release()
+
+    def release(self) -> None:
+        """End the turn, and let an autoscaled cluster shrink again."""
+        self.end_turn()
+        self._lease.release()
+
+    @cached_property
+    def _lease(self) -> NodeLease:
+        return NodeLease(self._sweep, launched_workers())
+
+    def _wait_for_nodes(self, configs: Sequence[RunConfig], *, can_grow: bool) -> None:
         """Wait until runs can be placed as well as before; else raise ConnectionFailed."""
         demand = _demand_of(configs)
         fit_min = self._floor.fit_min(configs[0], demand)
@@ -66,78 +183,61 @@ class SweepNodes:
                 has_announced = True
                 left_s = deadline_s - time.monotonic()
                 _log.warning("A node is missing. Waiting up to %.0f s for a replacement.", left_s)
-            time.sleep(POLL_S)
-            if ray_nodes.is_ray_gone():
-                raise ConnectionFailed("Ray has stopped answering")
+            _pause()
         self._floor.note_nodes(self._nodes)
 
-    def placements(self, configs: Sequence[RunConfig]) -> list[PlacementConfig]:
-        """Return the placement of each run. Raise RunFailed if a duet lacks nodes."""
-        first, *partners = configs
+    def _wait_for_rivals(self, node_ids: Collection[str]) -> None:
+        """Wait, for any length of time, until the other sweeps on these nodes change."""
+        rivals = set(self._locks.rivals(node_ids).values())
+        if not rivals:  # They have just left, and Ray is still freeing the names.
+            _pause()
+            return
+        names = listed(sorted(rivals))
+        _log.warning("Waiting for %s to finish measuring on the same nodes.", names)
+        try:
+            self._on_wait(names)
+            while set(self._locks.rivals(node_ids).values()) == rivals:
+                _pause()
+        finally:
+            self._on_wait("")
+
+    def _choice_for(self, configs: Sequence[RunConfig]) -> _Choice:
+        """Return the choice of `prepare`. Outside a sweep, Ray places a run."""
         demand = _demand_of(configs)
-        fit_min = self._floor.fit_min(first, demand)
-        placement = placement_of(first)._replace(fit_min=fit_min, sweep=self._sweep)
-        nodes = free_part(self._nodes, self._lease.busy_cpus)
-        if demand.fit(nodes) >= max(fit_min, Fit.SHARED):
-            placement = placement._replace(busy_cpus=self._lease.busy_cpus)
-        else:  # The run waits for the busy CPUs, as on a cluster that cannot grow.
-            nodes = self._nodes
-        are_clients_apart = placement.fit_min is Fit.ALL_APART
-        if are_clients_apart:  # Ray might give a host the only node that fits the clients.
-            _, for_clients = demand.assign(nodes)
-            hosts = [selector.excluding(for_clients) for selector in placement.host_selectors]
-            placement = placement._replace(host_selectors=hosts)
-        if not partners:
-            return [placement]
-        duet = apart(placement, first.replicas, len(configs), nodes)
-        if not are_clients_apart:
-            return duet
-        taken = matching_nodes(nodes, *(host for run in duet for host in run.host_selectors))
-        clients = placement.client_selector.excluding(taken)
-        return [run._replace(client_selector=clients) for run in duet]
+        if self._choice is not None and self._choice.demand == demand:
+            return self._choice
+        return _Choice(demand, (), frozenset(), {})
 
-    def clients_apart(self, configs: Sequence[RunConfig]) -> float:
-        """Return the column `clients_apart` of runs with these `placements`."""
+    def _choose(self, configs: Sequence[RunConfig], taken: Collection[str]) -> _Choice:
+        """Choose the nodes of runs, while other sweeps have the `taken` ones."""
         demand = _demand_of(configs)
-        if demand.is_modelled:
-            return math.nan
-        return float(self._floor.fit_min(configs[0], demand) is Fit.ALL_APART)
+        busy = self._cpus_to_avoid(configs, taken)
+        nodes = free_part(self._nodes, busy)
+        if demand.fit(nodes) is Fit.NONE:  # The run fails at once, so it needs no turn.
+            return _Choice(demand, (), frozenset(), busy)
+        if not demand.is_modelled:
+            earlier = [self._floor.layouts(config) for config in configs]
+            victims = [who for who in _killed_nodes(configs[0]) if isinstance(who, int)]
+            if layouts := lay_out(demand, nodes, earlier, victims):
+                return _Choice(demand, layouts, nodes_of(layouts, nodes), busy)
+        return _Choice(demand, (), matching_nodes(nodes, *demand.actors), busy)
 
-    def retry_reason(self, configs: Sequence[RunConfig]) -> str:
-        """Return what accident has befallen the nodes of failed runs; "" if a retry cannot help.
-
-        Unmodelled hosts that already shared nodes would have even fewer nodes in the retry.
-        """
-        demand = _demand_of(configs)
-        if not demand.is_modelled and demand.fit(self._nodes) < Fit.HOSTS_APART:
-            return ""
-        if _kills_node(configs[0]):
-            return ""
-        if self._nodes.keys() - ray_nodes.answering_nodes().keys():
-            return "a Ray node was lost"
-        return "another job took its CPUs" if self._lease.is_crowded_out(demand) else ""
-
-    def advice(self, configs: Sequence[RunConfig]) -> str:
-        """Return a clause for the error of runs that did not fit, or "" if there is none."""
-        demand = _demand_of(configs)
-        return self._label_advice(demand) if demand.fit(self._nodes) is Fit.NONE else ""
-
-    def has_draining_node(self) -> bool:
-        """Return whether a node has begun to drain since the last `prepare`."""
-        return bool(self._nodes and self._nodes.keys() & cluster_status.draining_nodes())
-
-    def release(self) -> None:
-        """Let an autoscaled cluster shrink again."""
-        self._lease.release()
-
-    @cached_property
-    def _lease(self) -> NodeLease:
-        return NodeLease(self._sweep, launched_workers())
+    def _cpus_to_avoid(self, configs: Sequence[RunConfig], taken: Collection[str]) -> BusyCpus:
+        """Return what others use, unless runs must wait for it to keep their fit or their nodes."""
+        demand, nodes = _demand_of(configs), self._nodes
+        own = nodes_of(chain(*map(self._floor.layouts, configs)), nodes)
+        of_sweeps = {name: nodes[name].cpus for name in nodes.keys() - own if name in taken}
+        of_jobs = {name: cpus for name, cpus in self._lease.busy_cpus.items() if name not in taken}
+        fit_min = max(self._floor.fit_min(configs[0], demand), Fit.SHARED)
+        for busy in (of_jobs | of_sweeps, of_jobs):
+            if demand.fit(free_part(nodes, busy)) >= fit_min:
+                return busy
+        return {}
 
     def _acquire(self, configs: Sequence[RunConfig], fit_min: Fit) -> Fit:
         demand = _demand_of(configs)
         # A modelled host, too, needs a node of its own if that node is to be killed.
-        wanted = demand._replace(is_modelled=False) if _kills_node(configs[0]) else demand
+        wanted = demand._replace(is_modelled=False) if _killed_nodes(configs[0]) else demand
         self._nodes = self._lease.acquire(wanted, fit_min)
         return demand.fit(self._nodes)
 
@@ -157,6 +257,15 @@ def _demand_of(configs: Sequence[RunConfig]) -> Demand:
     return placement_of(configs[0]).demand(configs[0], len(configs))
 
 
-def _kills_node(config: RunConfig) -> bool:
+def _killed_nodes(config: RunConfig) -> list[int | str]:
+    """Return the hosts whose nodes a fault kills, each by its number or its role."""
     actions = (event.action for event in schedule.parse(config.faults))
-    return any(action.verb == "kill" and action.targets[0].part == "node" for action in actions)
+    targets = (action.targets[0] for action in actions if action.verb == "kill")
+    return [target.who for target in targets if target.part == "node"]
+
+
+def _pause() -> None:
+    """Sleep between two polls. Raise ConnectionFailed if Ray is gone."""
+    time.sleep(POLL_S)
+    if ray_nodes.is_ray_gone():
+        raise ConnectionFailed("Ray has stopped answering")

@@ -184,6 +184,7 @@ class ProgressWriter(SweepObserver):
             run=run,
             other_running=max(0, len(under_way) - 1),
             previous_run=None if self._last_with_lines is run else self._last_with_lines,
+            waiting_for=self.telemetry.waiting_for,
         )
 
     def _describe_current_run(self, run: RunSpec) -> progress_file.CurrentRun:

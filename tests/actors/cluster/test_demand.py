@@ -14,6 +14,7 @@ THREE = Demand((NodeSelector(),) * 3, client_actors=2)
         (THREE, [1, 1, 1, 1], Fit.NONE),
         (THREE, [4, 4], Fit.SHARED),
         (THREE, [2, 2, 2], Fit.HOSTS_APART),
+        (THREE._replace(client_actors=3), [2, 2, 2, 2], Fit.CLIENTS_CROWDED),
         (THREE, [2, 1, 1, 1], Fit.ALL_APART),
         (THREE._replace(is_strict=True), [4, 4], Fit.NONE),
         (THREE._replace(is_modelled=True), [1], Fit.SHARED),

@@ -9,6 +9,7 @@ from actors.cluster import placement as place_module
 from actors.cluster import ray_nodes as nodes_module
 from actors.cluster.cluster import Cluster
 from actors.cluster.errors import ClusterError
+from actors.cluster.layout import Layout
 from actors.cluster.node_selector import NodeSelector, parse_for_hosts
 from actors.cluster.placement import DEFAULT_PLACEMENT, PlacementConfig, PlacementGroups
 from actors.protocols.config import WorkloadConfig
@@ -154,6 +155,25 @@ def test_hosts_with_equal_selectors_return_to_the_nodes_of_their_idle_actors(
     place.prefer(wanted | {NodeId("client_actor", 0): clients[1]})
     assert list(map(place.node_of_actor, hosts)) == expected
     assert _client_actors_of(place, 2) == clients[::-1]
+
+
+def test_a_layout_fixes_the_node_of_each_actor_and_the_cpus_of_clients(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    layout = Layout(("n2", "n0", "n1"), ("n3", "n3"), cpus_per_client=0.5)
+    scheduler = Scheduler(monkeypatch, [FakeNode(1)] * 4, list(layout.hosts))
+    place = _placed(scheduler, PlacementConfig(layout=layout))
+    place.prefer({NodeId("replica", 0): "n0"})
+    assert place.node_of_actor(NodeId("replica", 0)) == "n2"
+    hosts, clients = scheduler.requests
+    assert hosts["bundle_label_selector"] == [
+        {"ray.io/node-id": f"in({node})"} for node in layout.hosts
+    ]
+    assert clients["bundles"] == [{"CPU": 0.5}] * 2
+    assert _client_actors_of(place, 2) == ["n3", "n3"]
+    scheduler.nodes.pop()
+    with pytest.raises(ClusterError, match="lost"):
+        _placed(scheduler, PlacementConfig(layout=layout))
 
 
 def test_client_actors_share_nodes_with_hosts_if_all_others_are_busy(

@@ -305,6 +305,7 @@ def _run(protocol: str, replicas: int, clients: int, repeat: int, noise: float) 
         "nodes": replicas,
         "machines": float(replicas),
         "clients_apart": 1.0,
+        "layout": "",
         "background_cpu_share": 0.02,
         "started_at": f"2026-03-0{1 + repeat}T10:00:00+00:00",
         "wall_s": 6.5,

@@ -263,6 +263,12 @@ def test_a_retried_run_says_why() -> None:
     )
 
 
+def test_a_sweep_that_waits_for_its_turn_says_for_whom() -> None:
+    waiting = WatchedSweep(msgspec.structs.replace(progress(), waiting_for="demo (job 7)"), 0)
+    assert "demo (job 7)" in texts(current_run._head(waiting))
+    assert "demo (job 7)" in current_run.describe(waiting)
+
+
 def test_a_sweep_that_was_killed_says_how_to_continue() -> None:
     assert "is running" in current_run.describe(WatchedSweep(progress(), 0.5))
     assert "run the same command again" in current_run.describe(WatchedSweep(progress(), 12.0))

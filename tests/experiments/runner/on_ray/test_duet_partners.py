@@ -1,12 +1,8 @@
 import pytest
 
-from actors.cluster.demand import RayNode
-from actors.cluster.placement import DEFAULT_PLACEMENT
-from experiments.errors import InputError, RunFailed
-from experiments.runner.on_ray.duet_partners import apart, duets_of
+from experiments.errors import InputError
+from experiments.runner.on_ray.duet_partners import duets_of
 from experiments.suite import Suite, expand, load_suite
-
-NODES = {name: RayNode({"ray.io/node-id": name}, 1) for name in "abcdefg"}
 
 
 def test_partners_differ_only_in_their_protocol_and_their_clients() -> None:
@@ -25,19 +21,6 @@ def test_each_load_has_its_own_duet() -> None:
     axes = {"protocol": ["raft", "jpaxos"], "clients": [9, 1]}
     duets = duets_of(expand(Suite(name="s", axes=axes)))
     assert [[run.config.clients for run in duet] for duet in duets] == [[1, 1], [9, 9]]
-
-
-def test_no_two_hosts_of_a_duet_share_a_node() -> None:
-    nodes = [
-        name
-        for placement in apart(DEFAULT_PLACEMENT, 3, 2, NODES)
-        for selector in placement.of_hosts(3)
-        for name, node in NODES.items()
-        if selector.matches(node.labels)
-    ]
-    assert len(nodes) == len(set(nodes)) == 6
-    with pytest.raises(RunFailed, match="10 Ray nodes"):
-        apart(DEFAULT_PLACEMENT, 5, 2, NODES)
 
 
 @pytest.mark.parametrize(

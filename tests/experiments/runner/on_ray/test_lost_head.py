@@ -66,7 +66,7 @@ def test_a_backend_reports_the_head_between_its_steps(
     backend, config = RayBackend(), RunConfig()
     monkeypatch.setattr(backend, "_prepare", list)
     monkeypatch.setattr(backend, "_run_together", lambda _: [measured(config)])
-    monkeypatch.setattr(backend._nodes, "clients_apart", client.call)
+    monkeypatch.setattr(backend._nodes, "with_layouts", client.call)
     with pytest.raises(ConnectionFailed):
         list(backend.run_all([RunSpec("a", config, 0)]))
 

@@ -1,6 +1,7 @@
 """A cluster that changes during a sweep, or before it resumes, does not change its result."""
 
 import io
+import shutil
 from collections.abc import Callable
 from pathlib import Path
 
@@ -8,7 +9,8 @@ import pandas as pd
 import pytest
 from msgspec.structs import replace
 
-from actors.cluster.demand import Fit, free_part, matching_nodes
+from actors.cluster.layout import Layout
+from actors.cluster.node_locks import NodeLocks
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.errors import ConnectionFailed, RunFailed
 from experiments.jobs.run_download import download_runs
@@ -51,6 +53,9 @@ class Lab(Cloud):
             prepare_sweep(suite, self.folder), Terminal(file=io.StringIO()), address="local"
         )
         return finished.runs["nodes"].to_list()
+
+    def layouts(self) -> list[Layout]:
+        return list(map(Layout.parse, store.read_runs(self.folder)["layout"]))
 
     def crash(self) -> None:
         self.lose_node()
@@ -196,10 +201,10 @@ def test_hosts_leave_the_only_large_node_to_the_clients(lab: Lab, runs: int) -> 
         lab.launch(group)
     configs = [RunConfig(client_actors=4)] * runs
     nodes = SweepNodes(PlacementFloor())
-    nodes.prepare(configs, can_grow=False)
+    nodes.prepare(configs)
     for placement in nodes.placements(configs):
-        assert "n0" not in matching_nodes(lab.nodes(), *placement.host_selectors)
-        assert "n0" in matching_nodes(lab.nodes(), placement.client_selector)
+        assert "n0" not in placement.layout.hosts
+        assert set(placement.layout.clients) == {"n0"}
 
 
 @pytest.mark.parametrize("runs", [1, 2])
@@ -210,11 +215,10 @@ def test_runs_are_placed_on_the_nodes_that_a_busy_cluster_adds(lab: Lab, runs: i
     lab.busy_cpus = dict.fromkeys(lab.nodes(), 4)
     configs = [RunConfig(client_actors=1)] * runs
     nodes = SweepNodes(PlacementFloor())
-    nodes.prepare(configs, can_grow=True)
+    nodes.prepare(configs)
     for placement in nodes.placements(configs):
-        free = free_part(lab.nodes(), placement.busy_cpus)
-        assert free.keys().isdisjoint(lab.busy_cpus)
-        assert placement.demand(configs[0]).fit(free) is Fit.ALL_APART
+        assert placement.layout.nodes.isdisjoint(lab.busy_cpus)
+        assert len(placement.layout.nodes) == 4
 
 
 def test_a_run_waits_for_busy_cpus_if_the_cluster_cannot_grow(lab: Lab) -> None:
@@ -224,9 +228,83 @@ def test_a_run_waits_for_busy_cpus_if_the_cluster_cannot_grow(lab: Lab) -> None:
         lab.launch()
     lab.busy_cpus = {"n0": 4, "n1": 4}
     nodes = SweepNodes(PlacementFloor())
-    nodes.prepare([RunConfig()], can_grow=True)
+    nodes.prepare([RunConfig()])
     (placement,) = nodes.placements([RunConfig()])
-    assert (placement.busy_cpus, placement.fit_min) == ({}, Fit.ALL_APART)
+    assert placement.layout.nodes == lab.nodes().keys()
+
+
+def test_a_run_avoids_the_busy_node_of_a_cluster_without_an_autoscaler(lab: Lab) -> None:
+    lab.busy_cpus = {"n0": 4}
+    lab.sweep(new_nodes=5)
+    assert [layout.nodes for layout in lab.layouts()] == [{"n1", "n2", "n3", "n4"}] * 2
+
+
+def test_a_job_that_has_only_the_rows_of_earlier_runs_keeps_their_layout(lab: Lab) -> None:
+    lab.busy_cpus = {"n0": 4}  # So the first layout differs from that of a new sweep.
+    suite = replace(SUITE, repeats=1, axes={"protocol": ["jpaxos", "spaxos"]})
+    lab.sweep(suite, new_nodes=5)
+    lab.busy_cpus = {}
+    for table in store.TABLES:
+        shutil.rmtree(lab.folder / table, ignore_errors=True)
+    lab.sweep(replace(suite, repeats=2), new_nodes=1)
+    assert lab.layouts() == [Layout(("n1", "n2", "n3"), ("n4",))] * 4
+
+
+@pytest.mark.parametrize(("nodes", "clients_apart"), [(3, 0), (4, 1)])
+def test_more_client_actors_than_cpus_stay_on_one_node(
+    lab: Lab, nodes: int, clients_apart: int
+) -> None:
+    suite = Suite(name="s", base={"duration_s": 0.5}, axes={"client_actors": [1, 8]})
+    lab.sweep(suite, new_nodes=nodes)
+    placed = {(layout.hosts, *set(layout.clients)) for layout in lab.layouts()}
+    assert placed == {(("n0", "n1", "n2"), f"n{nodes - 1}")}
+    assert set(store.read_runs(lab.folder)["clients_apart"]) == {clients_apart}
+
+
+def test_a_duet_names_the_nodes_that_it_lacks(lab: Lab) -> None:
+    for _ in range(5):
+        lab.launch()
+    configs = [RunConfig(protocol=name, pairing="duet") for name in ("jpaxos", "spaxos")]
+    nodes = SweepNodes(PlacementFloor())
+    nodes.prepare(configs)
+    with pytest.raises(RunFailed, match="6 Ray nodes"):
+        nodes.placements(configs)
+
+
+@pytest.mark.parametrize("settings", [{}, {"network_delay_ms": 1.0}], ids=["real", "modelled"])
+def test_a_sweep_waits_for_its_turn_beyond_all_timeouts_and_says_for_whom(
+    lab: Lab, settings: dict, caplog: pytest.LogCaptureFixture
+) -> None:
+    for _ in range(4):
+        lab.launch()
+    lab.rivals = dict.fromkeys(lab.nodes(), ("other (job 7)", 3600))
+    shown: list[str] = []
+    SweepNodes(PlacementFloor(), on_wait=shown.append).prepare([RunConfig(**settings)])
+    assert lab.now_s == 3600
+    assert shown == ["other (job 7)", ""]
+    assert caplog.text.count("other (job 7)") == 1
+
+
+def test_a_new_sweep_takes_free_nodes_but_a_resumed_one_waits_for_its_own(lab: Lab) -> None:
+    lab.rivals = {"n0": ("other", 100)}
+    lab.sweep(replace(SUITE, repeats=1), new_nodes=8)
+    assert lab.now_s == 0
+    (layout,) = lab.layouts()
+    assert "n0" not in layout.nodes
+    lab.rivals = {layout.hosts[0]: ("other", 100)}
+    lab.busy_cpus = {layout.hosts[0]: 4}
+    lab.sweep(replace(SUITE, repeats=2))
+    assert lab.now_s >= 100
+    assert lab.layouts() == [layout] * 2
+
+
+def test_a_private_ray_is_not_locked(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+    lab.launch()
+    monkeypatch.delattr(NodeLocks, "rivals")
+    monkeypatch.delattr(NodeLocks, "try_take")
+    nodes, configs = SweepNodes(PlacementFloor()), [RunConfig(client_actors=1)]
+    nodes.prepare(configs, is_private=True)
+    assert nodes.placements(configs)[0].layout.nodes == {"n0"}
 
 
 def test_a_run_whose_cpus_are_taken_is_retried_on_new_nodes(lab: Lab) -> None:
@@ -243,7 +321,7 @@ def test_a_run_whose_cpus_are_taken_is_retried_on_new_nodes(lab: Lab) -> None:
 def test_a_modelled_host_whose_node_is_killed_gets_its_own(lab: Lab) -> None:
     lab.has_autoscaler = True
     config = RunConfig(client_actors=1, network_delay_ms=1.0, faults="1 kill node 1")
-    SweepNodes(PlacementFloor()).prepare([config], can_grow=True)
+    SweepNodes(PlacementFloor()).prepare([config])
     assert len(lab.nodes()) == 4
 
 
