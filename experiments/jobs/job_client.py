@@ -9,6 +9,7 @@ import logging
 import os
 import re
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from http.client import BadStatusLine
 from ipaddress import ip_address
@@ -31,6 +32,9 @@ POLL_S = 1.0
 TIMEOUTS_S = (5.0, 20.0)
 """The timeouts to connect and to get a response. A busy head is slow to respond."""
 
+UPLOAD_BYTES_S_MIN = 25_000
+"""An upload extends both timeouts by the time that it takes at this rate."""
+
 FILE_TIMEOUT_S = 600
 
 RECONNECT_S = 60.0
@@ -41,6 +45,14 @@ JOB_ID = r"[A-Za-z0-9_-]+"
 
 _NODES_MAX = 10_000
 """The most nodes that Ray lists. By default it lists 100."""
+
+_OUTAGES = (
+    http.HTTPStatus.TOO_MANY_REQUESTS,
+    http.HTTPStatus.BAD_GATEWAY,
+    http.HTTPStatus.SERVICE_UNAVAILABLE,
+    http.HTTPStatus.GATEWAY_TIMEOUT,
+)
+"""The statuses with which a gateway reports a lost connection, or a head reports overload."""
 
 
 class RayJobClient:
@@ -89,7 +101,7 @@ class RayJobClient:
         os.environ["RAY_API_SERVER_ADDRESS"] = self.address  # Ray prefers it to its argument.
         logging.disable(logging.INFO)  # Ray logs every upload.
         try:
-            _Submitter(self.address, self._session).submit_job(
+            _Submitter(self.address, self._session, self._send_for_ray).submit_job(
                 submission_id=job_id,
                 entrypoint=entrypoint,
                 runtime_env=runtime_env,
@@ -181,31 +193,48 @@ class RayJobClient:
 
     def _request(self, method: str, path: str, **options: Any) -> requests.Response:
         """Return the response to a request, unless it is an error."""
-        is_repeatable = method == "GET" and self._has_responded and self._reconnects
-        until_s = time.monotonic() + (RECONNECT_S if is_repeatable else 0.0)
-        while True:
-            try:
-                response = self._session.request(
-                    method, self.address + path, timeout=TIMEOUTS_S, **options
-                )
-                break
-            except ValueError:  # The address is malformed.
-                raise
-            except requests.RequestException as error:
-                if time.monotonic() >= until_s:
-                    raise self._unreachable_error(error) from error
-            time.sleep(POLL_S)
+        response = self._send(method, path, **options)
         if response.ok:
             return response
         if response.status_code in (http.HTTPStatus.UNAUTHORIZED, http.HTTPStatus.FORBIDDEN):
             has_sent_one = bool(self._session.headers.get("Authorization"))
             reason = "rejects this token" if has_sent_one else "needs a token"
             raise InputError(f"{self._address_for_errors}: {reason}; {TOKEN_HINT}")
-        lines = response.text.splitlines()
-        reason = lines[-1] if lines else "unknown error"  # The last line of a traceback.
+        reason = _reason(response)
         if response.status_code >= http.HTTPStatus.INTERNAL_SERVER_ERROR:
             raise ConnectionFailed(f"{self._address_for_errors}: internal error: {reason}")
         raise InputError(f"{self._address_for_errors}: {reason}")
+
+    def _send_for_ray(self, method: str, path: str, **options: Any) -> requests.Response:
+        """Send a request of Ray's own client, which asks whether the head has a package."""
+        response = self._send(method, path, **options)
+        if response.ok or (method, response.status_code) == ("GET", http.HTTPStatus.NOT_FOUND):
+            return response
+        raise InputError(f"{self._address_for_errors}: {_reason(response)}")
+
+    def _send(self, method: str, path: str, **options: Any) -> requests.Response:
+        """Return the head's response to a request. Raise ConnectionFailed if there is none."""
+        upload_s = len(options.get("data") or b"") / UPLOAD_BYTES_S_MIN
+        connect_s, response_s = (timeout_s + upload_s for timeout_s in TIMEOUTS_S)
+        is_repeatable = method == "GET" and self._has_responded and self._reconnects
+        until_s = time.monotonic() + (RECONNECT_S if is_repeatable else 0.0)
+        while True:
+            try:
+                response = self._session.request(
+                    method, self.address + path, timeout=(connect_s, response_s), **options
+                )
+            except ValueError:  # The address is malformed.
+                raise
+            except requests.RequestException as error:
+                if time.monotonic() >= until_s:
+                    raise self._unreachable_error(error) from error
+            else:
+                if response.status_code not in _OUTAGES:
+                    return response
+                if time.monotonic() >= until_s:
+                    reason = _reason(response)
+                    raise ConnectionFailed(f"{self._address_for_errors}: is unavailable: {reason}")
+            time.sleep(POLL_S)
 
     def _unreachable_error(self, error: BaseException) -> Exception:
         """Return the error that the user sees for a request without a response."""
@@ -227,10 +256,12 @@ class RayJobClient:
 
 
 class _Submitter(JobSubmissionClient):
-    """Ray's own client, with the session of `RayJobClient`."""
+    """Ray's own client, which leaves its requests to `RayJobClient`."""
 
-    def __init__(self, address: str, session: requests.Session) -> None:
-        self._session = session
+    def __init__(
+        self, address: str, session: requests.Session, send: Callable[..., requests.Response]
+    ) -> None:
+        self._send = send
         super().__init__(address, headers={"Authorization": str(session.headers["Authorization"])})
 
     def _do_request(
@@ -242,9 +273,15 @@ class _Submitter(JobSubmissionClient):
         json_data: dict[str, Any] | None = None,
         **options: Any,
     ) -> requests.Response:
-        return self._session.request(
-            method, self._address + endpoint, data=data, json=json_data, **options
-        )
+        return self._send(method, endpoint, data=data, json=json_data, **options)
+
+
+def _reason(response: requests.Response) -> str:
+    """Return why a request has failed: Ray's last line, or else the status."""
+    text = response.text.strip()
+    if not text or text.startswith("<"):  # Gateways send a page of HTML.
+        return f"HTTP {response.status_code} {response.reason}".strip()
+    return text.splitlines()[-1]  # The end of a traceback.
 
 
 def _authorization() -> str:

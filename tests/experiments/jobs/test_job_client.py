@@ -36,12 +36,15 @@ def _read_token_again() -> Iterator[None]:
 def dashboard(answers: Mapping[str, object], token: str = "") -> Iterator[str]:
     """Serve `answers` by path to clients that send `token`. An HTTPStatus is sent as an error.
 
-    Uploads are accepted.
+    An iterator has one answer for each request. Uploads are accepted, unless they have an answer.
     """
 
     class Handler(BaseHTTPRequestHandler):
         def _accept(self) -> None:
             self.rfile.read(int(self.headers["content-length"]))
+            if f"{self.command} {self.path}" in answers:
+                self._answer(answers[f"{self.command} {self.path}"])
+                return
             self.send_response(HTTPStatus.OK if self._is_allowed() else HTTPStatus.UNAUTHORIZED)
             self.end_headers()
             self.wfile.write(b'{"job_id": "x", "submission_id": "x"}')
@@ -55,10 +58,19 @@ def dashboard(answers: Mapping[str, object], token: str = "") -> Iterator[str]:
             is_open = self.path == "/api/authentication_mode"
             allowed = is_open or self._is_allowed()
             answer = answers.get(self.path, HTTPStatus.NOT_FOUND)
-            code = answer if isinstance(answer, HTTPStatus) else HTTPStatus.OK
-            self.send_response(code if allowed else HTTPStatus.UNAUTHORIZED)
-            self.end_headers()
-            self.wfile.write(json.dumps(answer).encode())
+            self._answer(answer if allowed else HTTPStatus.UNAUTHORIZED)
+
+        def _answer(self, answer: object) -> None:
+            if isinstance(answer, Iterator):
+                answer = next(answer)
+            if isinstance(answer, threading.Event):  # The connection stalls.
+                answer.wait()
+            elif isinstance(answer, HTTPStatus):
+                self.send_error(answer)  # As a page of HTML, like a gateway.
+            else:
+                self.send_response(HTTPStatus.OK)
+                self.end_headers()
+                self.wfile.write(json.dumps(answer).encode())
 
         def log_message(self, *_: Any) -> None:
             pass
@@ -279,6 +291,52 @@ def test_reading_continues_when_a_lost_connection_is_back(
     monkeypatch.setattr(job_client, "POLL_S", 0.0)
     _lose_connection(client, monkeypatch, tries=3)
     assert client.ray_version() == "2.60.0"
+
+
+@pytest.mark.parametrize("status", [*map(HTTPStatus, [429, 502, 503, 504])])
+def test_a_gateway_error_is_retried_and_then_named(
+    monkeypatch: pytest.MonkeyPatch, status: HTTPStatus
+) -> None:
+    monkeypatch.setattr(job_client, "POLL_S", 0.0)
+    logs = {"/api/jobs/a/logs": iter([status, status, {"logs": "ok"}]), "/api/jobs/b/logs": status}
+    with dashboard(_answers("disabled") | logs) as address:
+        client = RayJobClient(address)
+        assert client.log("a") == "ok"
+        monkeypatch.setattr(job_client, "RECONNECT_S", 0.0)
+        with pytest.raises(ConnectionFailed, match=f"HTTP {status.value} {status.phrase}$"):
+            client.log("b")
+
+
+@pytest.mark.parametrize(
+    ("status", "error"),
+    [
+        (HTTPStatus.GATEWAY_TIMEOUT, ConnectionFailed),
+        (HTTPStatus.REQUEST_ENTITY_TOO_LARGE, InputError),
+    ],
+)
+def test_a_gateway_error_is_not_taken_for_a_refused_job(
+    monkeypatch: pytest.MonkeyPatch, status: HTTPStatus, error: type[Exception]
+) -> None:
+    """The head may have started the job, so its folder has to await it."""
+    monkeypatch.setenv("RAY_API_SERVER_ADDRESS", "")  # Submitting sets it.
+    with (
+        dashboard(_answers("disabled") | {"POST /api/jobs/": status}) as address,
+        pytest.raises(error, match=f"HTTP {status.value} {status.phrase}$"),
+    ):
+        RayJobClient(address).submit("x", "true")
+
+
+def test_submitting_gives_up_if_the_connection_stalls(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("RAY_API_SERVER_ADDRESS", "")
+    has_given_up = threading.Event()
+    with dashboard(_answers("disabled") | {"POST /api/jobs/": has_given_up}) as address:
+        client = RayJobClient(address)
+        monkeypatch.setattr(job_client, "TIMEOUTS_S", (0.2, 0.2))
+        try:
+            with pytest.raises(ConnectionFailed, match="timed out"):
+                client.submit("x", "true")
+        finally:
+            has_given_up.set()
 
 
 def test_only_live_nodes_with_cpus_and_submitted_jobs_are_listed() -> None:
