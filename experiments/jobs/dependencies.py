@@ -1,8 +1,11 @@
 """Chooses the Python packages that Ray installs on a cluster for a job.
 
 A small job first asks the cluster's head node for its versions. If it has the same Python as this
-machine, the job needs exactly the versions installed here. These may not exist for another Python,
+machine, Ray installs exactly the versions installed here. These may not exist for another Python,
 in which case any versions that Paxoscope supports will do.
+
+Installing needs a registry on every node. So the head's own packages do if they are supported, and
+if those that affect a measurement have the versions that would be installed.
 """
 
 import platform
@@ -41,24 +44,31 @@ def pip_requirements(client: RayJobClient, dependencies: Dependencies) -> list[s
         return []
     installed = _versions_on_head(client)
     python = _check_python_version(client, installed)
-    wanted = _requirements_for(python)
+    supported = _supported_on(python)
+    wanted = _pinned_for(python, supported)
     if dependencies == "auto":
-        lacking = sorted(str(needed) for needed in wanted if not _is_met(needed, installed))
+        measured = [each for each in wanted if each.name in environment.MEASURED_PACKAGES]
+        others = [each for each in supported if each.name not in environment.MEASURED_PACKAGES]
+        lacking = sorted(str(each) for each in measured + others if not _is_met(each, installed))
         if not lacking:
             return []
         print(f"installing packages for this job, because the head lacks {', '.join(lacking)}")
     return sorted(map(str, wanted))
 
 
-def _requirements_for(python: str) -> list[Requirement]:
+def _supported_on(python: str) -> list[Requirement]:
     """Return what Paxoscope needs on a head with this version of Python, apart from Ray."""
     markers = {"python_version": _minor_version(python), "python_full_version": python}
-    needed = [
+    return [
         requirement
         for requirement in environment.requirements()
         if requirement.name != "ray"  # The cluster has its own.
         and (requirement.marker is None or requirement.marker.evaluate(markers))
     ]
+
+
+def _pinned_for(python: str, needed: list[Requirement]) -> list[Requirement]:
+    """Return the requirements with this machine's versions, unless the head has another Python."""
     local_version = _minor_version(platform.python_version())
     if _minor_version(python) != local_version:
         print(

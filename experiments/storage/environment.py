@@ -22,7 +22,7 @@ from experiments import __version__
 COMMIT_FILE = "COMMIT"
 """Holds the commit of code that was copied from a checkout."""
 
-_PACKAGES = ("ray", "numpy", "pandas", "pyarrow", "msgspec", "uvloop")
+MEASURED_PACKAGES = ("ray", "numpy", "pandas", "pyarrow", "msgspec", "uvloop")
 """Packages that affect the speed of a run."""
 _SOURCE_FOLDERS = ("actors", "experiments", "dashboards", "paxoscope")
 ROOT = Path(__file__).parents[2]
@@ -33,7 +33,7 @@ def describe() -> dict[str, str | int]:
     """Return versions, machine and commit, one entry per column of the table of runs."""
     return {
         "paxoscope_version": __version__,
-        **{f"{name}_version": metadata.version(name) for name in _PACKAGES},
+        **{f"{name}_version": metadata.version(name) for name in MEASURED_PACKAGES},
         "python_version": platform.python_version(),
         "cpu_model": operating_system.cpu_model(),
         "cores": available_cores(),

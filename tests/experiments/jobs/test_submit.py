@@ -71,6 +71,18 @@ def test_dependencies_are_installed_if_the_head_has_other_versions(
     assert ("the head lacks numpy==" in result.stdout) == is_different
 
 
+@pytest.mark.parametrize(
+    ("name", "version", "installs"),
+    [("kaleido", "1.5.99", False), ("kaleido", "0.2.1", True), ("numpy", "2.3.99", True)],
+)
+def test_a_supported_version_will_do_unless_it_affects_measurements(
+    client: FakeClient, name: str, version: str, installs: bool
+) -> None:
+    versions = environment.installed_versions() | {name: version}
+    client.versions = " ".join([PYTHON, *map("==".join, versions.items())])
+    assert bool(dependencies.pip_requirements(client, "auto")) == installs
+
+
 def test_pinned_dependencies_are_the_local_versions_without_ray(
     client: FakeClient,
 ) -> None:
