@@ -29,6 +29,9 @@ SUITE_KEY = "paxoscope_suite"
 REPRODUCTION_KEY = "paxoscope_reproduction"
 """The key of the name of a reproduction, such as reproduction-quick, in the metadata of a job."""
 
+SUBMITTED_KEY = "paxoscope_submitted_at_ms"
+"""The key of the time of submission in the metadata of a job, by the submitter's clock."""
+
 _SAFE_NAME = r"\w[\w.-]*"
 """The name of a file or folder that is not hidden. Names from a cluster become paths here."""
 
@@ -67,6 +70,15 @@ def submitted_as(job: JobDetails) -> tuple[str, str] | None:
     return _name_and_description(metadata[SUITE_KEY])
 
 
+def submitted_at_ms(job: JobDetails) -> int | None:
+    """Return when a job was submitted, to compare with local times. The head's clock may differ.
+
+    The jobs of earlier releases have only their start, by the head's clock.
+    """
+    text = (job.metadata or {}).get(SUBMITTED_KEY, "")
+    return int(text) if re.fullmatch("[0-9]{1,13}", text) else job.start_time
+
+
 @lru_cache(maxsize=1024)  # The dashboard lists all jobs every few seconds.
 def _name_and_description(text: str) -> tuple[str, str]:
     try:
@@ -83,7 +95,7 @@ class SuiteResults:
         self.default_folder = suite.default_folder
         self._read = partial(client.read_result_file, job)
         self._suite = suite
-        self._started_at_ms = job.start_time
+        self._started_at_ms = submitted_at_ms(job)
 
     def check_folder(self, folder: Path) -> None:
         """Create a folder. Raise InputError if it holds anything but results of this suite."""
@@ -158,9 +170,8 @@ class ReproductionResults:
             return self._read(f"{name}/{path}")
 
         suite = parse_suite(self._job.submission_id, read(store.SUITE_FILE) or b"")
-        return download_runs(
-            read, suite, folder / name, on_run, started_at_ms=self._job.start_time, seen=seen
-        )
+        at_ms = submitted_at_ms(self._job)
+        return download_runs(read, suite, folder / name, on_run, started_at_ms=at_ms, seen=seen)
 
     def _read(self, name: str) -> bytes | None:
         return self._client.read_result_file(self._job, name)

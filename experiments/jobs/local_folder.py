@@ -1,9 +1,10 @@
 """Opens the local result folder of a job's suite, without replacing a newer suite in it.
 
-A suite file is as old as the command that ran it. So a job's copy is dated to the job's start.
+A suite file is as old as the command that ran it. So a job's copy is dated to its submission.
 """
 
 import os
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -47,11 +48,13 @@ def open_folder(folder: Path, suite: Suite, started_at_ms: int | None) -> Iterat
 
 
 def _newer_suite(folder: Path, of_job: _DatedSuite) -> _DatedSuite | None:
-    """Return the suite in a folder, if it is a later version of the job's."""
+    """Return the suite in a folder, if it may be a later version of the job's."""
     try:
         at_ns = (folder / SUITE_FILE).stat().st_mtime_ns
         stored = msgspec.convert(read_suite(folder), Suite)
     except (OSError, ValueError, msgspec.ValidationError):
         return None
     is_other_version = stored.name == of_job.suite.name and stored != of_job.suite
-    return _DatedSuite(stored, at_ns) if is_other_version and at_ns > of_job.at_ns else None
+    # A job from the future was dated by a clock that is ahead, so it may be the older one.
+    may_be_later = at_ns > of_job.at_ns or at_ns <= time.time_ns() < of_job.at_ns
+    return _DatedSuite(stored, at_ns) if is_other_version and may_be_later else None

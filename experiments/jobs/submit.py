@@ -9,6 +9,7 @@ import json
 import secrets
 import shlex
 import shutil
+import time
 from collections.abc import Callable, Collection, Mapping
 from functools import partial
 from pathlib import Path
@@ -24,7 +25,7 @@ from experiments.jobs import job_file
 from experiments.jobs.dependencies import Dependencies, pip_requirements
 from experiments.jobs.fetch import OnResults, attach, hints_for
 from experiments.jobs.job_client import RayJobClient
-from experiments.jobs.job_results import SUITE_KEY
+from experiments.jobs.job_results import SUBMITTED_KEY, SUITE_KEY
 from experiments.runner.preparation import prepare_sweep
 from experiments.runner.progress.progress_display import warn_of_other_version
 from experiments.runner.suite_plan import at_peaks, rows_of, stored_ids
@@ -136,9 +137,10 @@ def start_job(
         if requirements:
             runtime_env["pip"] = requirements
         entrypoint = _entrypoint(job_id, destination.remote_dir, work.arguments)
+        metadata = work.metadata | {SUBMITTED_KEY: str(time.time_ns() // 1_000_000)}
         is_refused = False
         try:
-            client.submit(job_id, entrypoint, runtime_env, work.metadata)
+            client.submit(job_id, entrypoint, runtime_env, metadata)
         except InputError:
             is_refused = True
             raise

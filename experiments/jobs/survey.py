@@ -9,7 +9,7 @@ from ray.job_submission import JobDetails
 from experiments.errors import brief
 from experiments.jobs.cluster_state import ClusterState, ListedJob
 from experiments.jobs.job_client import JOB_ID, RayJobClient
-from experiments.jobs.job_results import submitted_as
+from experiments.jobs.job_results import submitted_as, submitted_at_ms
 from experiments.suite.definition import split_description
 
 
@@ -40,6 +40,6 @@ def _paxoscope_jobs(jobs: Collection[JobDetails]) -> dict[str, ListedJob]:
                 summary=brief(summary),
                 status=job.status.value.lower(),
                 has_ended=job.status.is_terminal(),
-                started_at_s=(job.start_time or 0) / 1000,
+                started_at_s=(submitted_at_ms(job) or 0) / 1000,
             )
     return listed

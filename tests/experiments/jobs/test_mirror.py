@@ -86,8 +86,12 @@ def test_fetching_an_earlier_job_leaves_the_later_one_awaited(client: FakeClient
     assert read_jobs(HOME) == FolderJobs((JOB, "later"), fetched=frozenset({JOB}))
 
 
-@pytest.mark.parametrize("is_finished_here", [False, True])
-def test_a_newer_suite_stays_with_its_state(client: FakeClient, is_finished_here: bool) -> None:
+@pytest.mark.parametrize(("is_finished_here", "ahead_s"), [(False, 0), (True, 0), (True, 300)])
+def test_a_newer_suite_stays_with_its_state(
+    client: FakeClient, is_finished_here: bool, ahead_s: int
+) -> None:
+    """The job is of an earlier release, so only the head's clock dates it."""
+    client.started_at_ms += 1000 * ahead_s
     newer = replace(Suite.from_toml(SUITE), repeats=5)
     with ResultsWriter(HOME, newer):
         if not is_finished_here:

@@ -1,8 +1,10 @@
 """`paxoscope submit`, `attach` and `fetch` against a fake job client."""
 
+import os
 import platform
 import subprocess
 import sys
+import time
 from contextlib import ExitStack
 from functools import partial
 from importlib import metadata
@@ -378,6 +380,26 @@ def test_a_command_waits_for_a_folder_that_a_dashboard_holds(
         monkeypatch.setattr("time.sleep", lambda _: dashboard.close())
         command(JOB, ADDRESS, home, reported.append)
     assert (reported, read_jobs(home)) == ([home], FolderJobs((JOB,), frozenset({JOB})))
+
+
+@pytest.mark.parametrize("ahead_s", [-300, 300])
+@pytest.mark.parametrize("is_edited_later", [False, True])
+def test_the_clock_of_the_head_does_not_decide_which_suite_is_newer(
+    client: FakeClient, monkeypatch: pytest.MonkeyPatch, ahead_s: int, is_edited_later: bool
+) -> None:
+    """A job may complete its suite. It is fetched an hour after its submission."""
+    assert _submit("--dependencies=cluster").exit_code == 0
+    client.started_at_ms += 1000 * ahead_s
+    client.folder, home = Path("head"), Path("results/tiny")
+    client.metadata["paxoscope_suite"] = f"repeats = 2\n{SUITE}"
+    client.finish_run("a")
+    now_ns = time.time_ns()
+    if is_edited_later:
+        with ResultsWriter(home, Suite.from_toml(f"repeats = 3\n{SUITE}")):
+            os.utime(home / store.SUITE_FILE, ns=(now_ns + 60 * 10**9,) * 2)
+    monkeypatch.setattr(time, "time_ns", lambda: now_ns + 3600 * 10**9)
+    fetch.fetch(JOB, ADDRESS, home)
+    assert store.read_suite(home)["repeats"] == (3 if is_edited_later else 2)
 
 
 def test_following_fails_if_a_run_cannot_be_fetched(client: FakeClient) -> None:
