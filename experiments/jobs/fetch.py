@@ -10,7 +10,8 @@ from ray.job_submission import JobDetails
 
 from experiments.errors import EXIT_FAILED
 from experiments.jobs import job_file
-from experiments.jobs.job_client import POLL_S, RayJobClient, exit_code
+from experiments.jobs.head_folder import recover_job
+from experiments.jobs.job_client import POLL_S, NotFoundError, RayJobClient, exit_code
 from experiments.jobs.job_results import results_of
 from experiments.jobs.mirror import JobMirror, missing_results, record_download
 from experiments.jobs.run_download import Download
@@ -28,8 +29,17 @@ OnResults = Callable[[Path], None]
 def attach(job_id: str, address: str, out: Path | None, on_results: OnResults | None = None) -> int:
     """Follow a job until it ends, fetch each run as it finishes, and return its exit code.
 
-    Ctrl-C and a lost connection end this function, not the job.
+    Ctrl-C and a lost connection end this function, not the job. If the head has forgotten the job,
+    its runs are still fetched, but its exit code is lost.
     """
+    try:
+        return _attach(job_id, address, out, on_results)
+    except NotFoundError:
+        fetch(job_id, address, out, on_results)
+        return EXIT_FAILED
+
+
+def _attach(job_id: str, address: str, out: Path | None, on_results: OnResults | None) -> int:
     client = RayJobClient(address)
     results = results_of(client.job(job_id), client)
     folder = out or results.default_folder
@@ -58,7 +68,11 @@ def attach(job_id: str, address: str, out: Path | None, on_results: OnResults | 
 def fetch(job_id: str, address: str, out: Path | None, on_results: OnResults | None = None) -> None:
     """Download the finished runs of a job that are missing here."""
     client = RayJobClient(address)
-    job = client.job(job_id)
+    try:
+        job = client.job(job_id)
+    except NotFoundError:
+        job = recover_job(client, job_id)
+        print(f"{job_id}: the head has restarted, but has kept the results")
     folder = out or results_of(job, client).default_folder
     download = _download_when_free(JobMirror(client, job_id, folder), job)
     if download is not None:  # Only now is the folder known to be the job's.

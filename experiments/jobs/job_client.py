@@ -55,6 +55,10 @@ _OUTAGES = (
 """The statuses with which a gateway reports a lost connection, or a head reports overload."""
 
 
+class NotFoundError(InputError):
+    """The head does not know what a request names. It forgets all jobs when it restarts."""
+
+
 class RayJobClient:
     """Submits, reads and stops the jobs of the cluster at `address`, such as http://HEAD:8265.
 
@@ -203,7 +207,8 @@ class RayJobClient:
         reason = _reason(response)
         if response.status_code >= http.HTTPStatus.INTERNAL_SERVER_ERROR:
             raise ConnectionFailed(f"{self._address_for_errors}: internal error: {reason}")
-        raise InputError(f"{self._address_for_errors}: {reason}")
+        is_unknown = response.status_code == http.HTTPStatus.NOT_FOUND
+        raise (NotFoundError if is_unknown else InputError)(f"{self._address_for_errors}: {reason}")
 
     def _send_for_ray(self, method: str, path: str, **options: Any) -> requests.Response:
         """Send a request of Ray's own client, which asks whether the head has a package."""

@@ -6,8 +6,6 @@ there. It links that folder into Ray's log directory, from which `paxoscope fetc
 """
 
 import json
-import secrets
-import shlex
 import shutil
 import time
 from collections.abc import Callable, Collection, Mapping
@@ -19,9 +17,8 @@ from typing import NamedTuple
 import pandas as pd
 
 from actors.notation.formatting import counted
-from actors.operating_system import PRINT_PATH_OF_OUTPUT
 from experiments.errors import InputError
-from experiments.jobs import job_file
+from experiments.jobs import head_folder, job_file
 from experiments.jobs.dependencies import Dependencies, pip_requirements
 from experiments.jobs.fetch import OnResults, attach, hints_for
 from experiments.jobs.job_client import RayJobClient
@@ -128,7 +125,7 @@ def start_job(
 ) -> int:
     """Start a job, and return the exit code. If it `follows`, fetch its results into `folder`."""
     requirements = pip_requirements(client, destination.dependencies)
-    job_id = f"paxoscope-{secrets.token_hex(6)}"
+    job_id = head_folder.new_job_id()
     print(f"{work.announcement} submitted as {job_id}", flush=True)
     hints = hints_for(job_id, destination.address, folder)
     with with_hint(lambda: f"this does not stop the job\n{hints}"), TemporaryDirectory() as package:
@@ -138,6 +135,7 @@ def start_job(
             runtime_env["pip"] = requirements
         entrypoint = _entrypoint(job_id, destination.remote_dir, work.arguments)
         metadata = work.metadata | {SUBMITTED_KEY: str(time.time_ns() // 1_000_000)}
+        head_folder.describe_job(Path(package) / _PREVIOUS_RESULTS, metadata)
         is_refused = False
         try:
             client.submit(job_id, entrypoint, runtime_env, metadata)
@@ -164,16 +162,8 @@ def _entrypoint(job_id: str, remote_dir: str, arguments: str) -> str:
     It fills the result folder with the previous results, links it into Ray's log directory, and
     runs Paxoscope with the width of this terminal.
     """
-    folder = f"{remote_dir.rstrip('/')}/{job_id}"
-    if folder.startswith("~/"):  # A shell expands ~ only outside of quotes.
-        quoted_folder = "~/" + shlex.quote(folder.removeprefix("~/"))
-    else:
-        quoted_folder = shlex.quote(folder)
     return (
-        f"folder={quoted_folder}; "
-        f'mkdir -p "$folder" && cp -R {_PREVIOUS_RESULTS}/. "$folder" && '
-        # Standard output is a file in Ray's log directory.
-        f'ln -s "$folder" "$(dirname "$({PRINT_PATH_OF_OUTPUT})")/{job_id}" && '
+        f"{head_folder.creation_command(job_id, remote_dir, _PREVIOUS_RESULTS)} && "
         f"COLUMNS={shutil.get_terminal_size().columns} exec python3 -m experiments "
         f'{arguments} --address auto --out "$folder"'
     )

@@ -7,12 +7,16 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
+import requests
+from ray.job_submission import JobStatus
 from typer.testing import CliRunner, Result
 
 from experiments.cli.app import app
+from experiments.jobs.job_client import RayJobClient
 from experiments.metrics.run_metrics import run_metrics
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.storage import environment, progress_file, store
+from experiments.storage.completeness import is_finished
 from experiments.storage.progress_file import CurrentRun
 from experiments.storage.reproduction_files import read_scores
 from experiments.suite import expand, load_suite
@@ -227,6 +231,24 @@ def _eventually(holds: Callable[[], bool]) -> None:
     while not holds():
         assert time.monotonic() < deadline_s
         time.sleep(0.1)
+
+
+def test_results_are_fetched_from_a_head_that_has_forgotten_their_job(lab: Lab) -> None:
+    """Like a restart, this removes the job and moves its link into an earlier log directory."""
+    lab.suite.write_text(f'{SUITE}backend = "simulation"\nnetwork_delay_ms = 1\n')
+    job_id = _job_id(lab.submit_here().stdout)
+    assert RayJobClient(lab.head.address).wait(job_id).status == JobStatus.SUCCEEDED
+    requests.delete(f"{lab.head.address}/api/jobs/{job_id}", timeout=TIMEOUT_S).raise_for_status()
+    sessions = lab.head.folder / "ray"
+    (sessions / "session_earlier/logs").mkdir(parents=True)
+    (sessions / "session_latest/logs" / job_id).rename(sessions / "session_earlier/logs" / job_id)
+
+    fetched = CliRunner().invoke(app, ["fetch", job_id, *lab._where()])
+    assert fetched.exit_code == 0, fetched.output
+    assert list(store.read_runs(lab.home)["outcome"]) == ["ok"]
+    assert is_finished(lab.home)
+    mistyped = CliRunner().invoke(app, ["fetch", "paxoscope-000000000000", *lab._where()])
+    assert (mistyped.exit_code, len(mistyped.stderr.splitlines())) == (2, 1)
 
 
 def test_rays_own_port_is_not_taken_for_its_dashboard(lab: Lab) -> None:

@@ -50,7 +50,7 @@ def test_a_job_gets_the_previous_runs_and_no_other_files(
 
     def send(_: str, entrypoint: str, runtime_env: dict[str, Any], __: dict[str, str]) -> None:
         previous = Path(runtime_env["working_dir"]) / "previous_results"
-        sent["names"] = {path.name for path in previous.iterdir()}
+        sent["names"] = {path.name for path in previous.glob("[!.]*")}
         sent["runs"] = set(store.timeline(previous / "s")["run_id"])
         assert " reproduce spaxos --claim=latency --quick " in entrypoint
 
