@@ -25,7 +25,7 @@ from experiments.analysis.variation import rows_of
 from experiments.schema import suite_order
 from experiments.schema.bottleneck import Bottleneck
 from experiments.schema.measures import DOWNTIME, MEASURES
-from experiments.schema.peak_roles import AT, BEST, RATE, as_asked
+from experiments.schema.peak_roles import AT, BEST, RATE, TRIAL, as_asked
 from experiments.schema.points import CHOSEN, FOLDER
 from experiments.schema.rows import Point, cell, points_in
 from experiments.schema.variants import with_variants
@@ -209,7 +209,7 @@ class ComparisonTable:
         by_rate = {each["arrival_rate_rps"]: each for each in points if each["peak_role"] == RATE}
         if by_rate:
             return by_rate[min(by_rate, key=self._rates_rps.index)]
-        return None if self._rates_rps and points[0]["peak_role"] == AT else points[0]
+        return None if self._rates_rps and points[0]["peak_role"] in (AT, TRIAL) else points[0]
 
     def _linked(self, rows: Iterable[Row], keys: Sequence[str]) -> list[Row]:
         """Return rows in order, each with its `baseline` and its `origin`."""
