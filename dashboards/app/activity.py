@@ -12,12 +12,13 @@ folder. There are three sources of information:
 import time
 from collections.abc import Sequence
 from contextlib import suppress
-from pathlib import PurePosixPath
+from pathlib import Path, PurePosixPath
 from threading import Lock
 from typing import NamedTuple
 
 from dashboards.app import access, tasks
 from dashboards.app.background import Task
+from dashboards.app.form.destination import numbered_name
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_watcher import SEARCH_S
 from experiments.errors import InputError
@@ -33,7 +34,7 @@ from experiments.storage.progress_file import (
 )
 from experiments.storage.reproduction_files import OPTIONS_FILE
 from experiments.storage.store import ResultsWriter
-from experiments.suite import Suite
+from experiments.suite import Suite, load_suite
 
 _NS_PER_S = 1e9
 
@@ -64,6 +65,11 @@ class RunningCommand(NamedTuple):
         """The result folder that it is filling. A reproduction has one per suite."""
         below = self.progress.sweep_folder if self.progress else "."
         return PurePosixPath(self.folder, below).as_posix()
+
+    @property
+    def ending(self) -> tuple[str, str]:
+        """The action of `activity.js` that ends it, and its label."""
+        return ("abandon", "Give up") if self.problem else ("stop", "Stop")
 
     @property
     def last_step(self) -> str:
@@ -217,6 +223,34 @@ def stop(results: ResultIndex, folder: str) -> None:
         results.cluster.stop(folder)
 
 
+def give_up(results: ResultIndex, folder: str) -> None:
+    """Treat a folder's job as stopped, because its cluster is unavailable. Raise InputError."""
+    if reason := why_no_suites(results):
+        raise InputError(reason)
+    if results.cluster:
+        results.cluster.give_up(folder)
+
+
+def start_cluster_suites(results: ResultIndex) -> str:
+    """Submit each of `tasks.CLUSTER_SUITES` into a new folder, and return the first folder.
+
+    The jobs take turns on the cluster. Raise InputError.
+    """
+    if reason := why_no_suites(results):
+        raise InputError(reason)
+    with changing_folders:
+        folders = [numbered_name(name, results.root) for name in tasks.CLUSTER_SUITES]
+        jobs = [
+            tasks.stored_task(folder, results.root, results.cluster_state, is_job=True)
+            for folder in folders
+        ]
+        _refuse_if_blocked(results, jobs[0])
+        for name, folder in zip(tasks.CLUSTER_SUITES, folders, strict=True):
+            _store_suite(results.root / folder, load_suite(name), is_job=True)
+        results.background.start(*jobs)
+    return folders[0]
+
+
 def start_suite(
     results: ResultIndex, suite: Suite, folder: str, parent: str = "", *, is_job: bool = False
 ) -> None:
@@ -231,18 +265,22 @@ def start_suite(
     with changing_folders:
         _refuse_if_blocked(results, task)
         path = results.root / folder
-        try:
-            with ResultsWriter(path, suite):
-                # If the task is stopped before its first run, it can be resumed in the same place.
-                mark_unfinished(path)
-                if is_job:
-                    job_file.mark_for_cluster(path)
-                else:
-                    forget_jobs(path)
-        except OSError as error:
-            raise InputError(f"{path}: cannot be written: {error.strerror}") from error
+        _store_suite(path, suite, is_job=is_job)
         PreparedSweep(suite, path, results.root / parent if parent else None).record_parent()
         results.background.start(task)
+
+
+def _store_suite(path: Path, suite: Suite, *, is_job: bool) -> None:
+    try:
+        with ResultsWriter(path, suite):
+            # If the task is stopped before its first run, it can be resumed in the same place.
+            mark_unfinished(path)
+            if is_job:
+                job_file.mark_for_cluster(path)
+            else:
+                forget_jobs(path)
+    except OSError as error:
+        raise InputError(f"{path}: cannot be written: {error.strerror}") from error
 
 
 def _refuse_if_blocked(results: ResultIndex, task: Task) -> None:
@@ -254,9 +292,10 @@ def _refuse_if_blocked(results: ResultIndex, task: Task) -> None:
     assert cluster is not None, "only a cluster has such tasks"
     if cluster.why_unavailable:
         raise InputError(cluster.why_unavailable)
-    jobs = job_file.read_jobs(results.root / task.folder)
-    for job_id in jobs.awaited if jobs else ():
-        if job_id in cluster.jobs:  # A new job would repeat its runs.
+    jobs = job_file.read_jobs(results.root / task.folder) or job_file.FolderJobs()
+    for job_id in cluster.jobs.keys() & jobs.ids:
+        # A new job would repeat its runs. One that was given up on may still be running.
+        if job_id in jobs.awaited or not (job_id in jobs.fetched or cluster.jobs[job_id].has_ended):
             raise InputError(f"its job {job_id} is not fetched; fetch it on Sweeps")
 
 

@@ -7,6 +7,8 @@ These are plain Flask routes, because Dash's callbacks are costly in the browser
 JSON, which foreign websites cannot send.
 """
 
+from collections.abc import Callable
+from functools import partial
 from typing import Any
 from urllib.parse import urlencode
 
@@ -42,6 +44,8 @@ def connect(app: Dash, results: ResultIndex) -> None:
         try:
             if reason := activity.why_no_suites(results):
                 raise InputError(reason)
+            if _requested_name() == tasks.BOTH_CLUSTER_SUITES:
+                return {"address": results_link(activity.start_cluster_suites(results))}, 200
             task = tasks.task_of_folder(_requested_name(), results.root, results.cluster_state)
             activity.start(results, task)
         except InputError as error:
@@ -49,13 +53,6 @@ def connect(app: Dash, results: ResultIndex) -> None:
         if task.folder == tasks.REPRODUCTION:
             return {"address": f"/paper?{urlencode({'folder': task.folder})}"}, 200
         return {"address": results_link(task.folder)}, 200
-
-    def stop() -> tuple[dict[str, str], int]:
-        try:
-            activity.stop(results, str(_requested_name()))
-        except InputError as error:
-            return {"error": str(error)}, 400
-        return {}, 200
 
     def dismiss() -> dict[str, str]:
         name = str(_requested_name())
@@ -66,7 +63,9 @@ def connect(app: Dash, results: ResultIndex) -> None:
 
     app.server.add_url_rule(PATH, view_func=poll)
     app.server.add_url_rule(f"{PATH}/dismiss", view_func=dismiss, methods=["POST"])
-    app.server.add_url_rule(f"{PATH}/stop", view_func=stop, methods=["POST"])
+    for action, end in (("stop", activity.stop), ("abandon", activity.give_up)):
+        view = partial(_end_command, results, end)
+        app.server.add_url_rule(f"{PATH}/{action}", action, view, methods=["POST"])
     app.server.add_url_rule(f"{PATH}/start", view_func=start, methods=["POST"])
 
 
@@ -82,6 +81,16 @@ def is_sensitive(run: CurrentRun) -> bool:
     cores idle for a part of the time, and runs with faults are meant to be watched.
     """
     return run.is_live and not run.config.has_costs and not run.config.faults
+
+
+def _end_command(
+    results: ResultIndex, end: Callable[[ResultIndex, str], None]
+) -> tuple[dict[str, str], int]:
+    try:
+        end(results, str(_requested_name()))
+    except InputError as error:
+        return {"error": str(error)}, 400
+    return {}, 200
 
 
 def _requested_name() -> object:
@@ -139,13 +148,15 @@ def _command_row(command: RunningCommand) -> dict[str, Any]:
         text = command.problem
     elif command.is_job:
         text = f"on the cluster: {text}"
+    action, label = command.ending
     return {
         "folder": command.folder,
         "title": command.title,
         "text": text,
         "share": share_done,
         "address": results_link(command.folder),
-        "button": "Stop" if command.is_ours else "",
+        "button": label if command.is_ours else "",
+        "action": action,
         "has_failed": False,
     }
 
@@ -158,5 +169,6 @@ def _failure_row(failure: Failure) -> dict[str, Any]:
         "share": 0.0,
         "address": results_link(failure.folder),
         "button": "Dismiss",
+        "action": "dismiss",
         "has_failed": True,
     }

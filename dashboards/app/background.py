@@ -16,7 +16,7 @@ import time
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
-from threading import RLock
+from threading import RLock, Thread
 from typing import IO, NamedTuple
 
 from dashboards.app import server_pipe
@@ -59,6 +59,7 @@ class _Started:
     task: Task
     process: subprocess.Popen[bytes]
     errors: IO[bytes]
+    later: tuple[Task, ...]
     is_stopped_by_user: bool = False
 
 
@@ -92,8 +93,11 @@ class BackgroundCommand:
             self._reap_if_exited()
             return self._failure
 
-    def start(self, task: Task) -> None:
-        """Start a task. Raise InputError if one is running, or its folder cannot be written."""
+    def start(self, task: Task, *later: Task) -> None:
+        """Start a task, and each `later` one once the task before it has succeeded.
+
+        Raise InputError if a task is running, or if the folder cannot be written.
+        """
         folder = self._root.absolute() / task.folder
         arguments = [*task.arguments, "--out", str(folder)]
         # `PROGRAM` runs `paxoscope` until its standard input closes, so it ends if the server dies.
@@ -119,9 +123,11 @@ class BackgroundCommand:
                 stderr=errors,
                 start_new_session=True,  # Otherwise Ctrl-C and `close` would both interrupt it.
             )
-            self._started = _Started(task, process, errors)
+            self._started = _Started(task, process, errors, later)
             self._failure = None
             atexit.register(self.close)
+        if later:  # They must also start if no page polls.
+            Thread(target=self._reap_at_exit, args=(process,), daemon=True).start()
 
     def stop(self, folder: str) -> None:
         """End the command of this folder. Its finished runs stay.
@@ -144,7 +150,10 @@ class BackgroundCommand:
 
     def close(self) -> None:
         """End the command because the server ends. The next server may resume it."""
-        if started := self._started:
+        with self._lock:
+            if started := self._started:
+                started.later = ()
+        if started:
             self._terminate(started)
 
     def interrupted_folder(self) -> str | None:
@@ -172,6 +181,11 @@ class BackgroundCommand:
         with self._lock:
             self._reap_if_exited()
 
+    def _reap_at_exit(self, process: subprocess.Popen[bytes]) -> None:
+        process.wait()
+        with self._lock:
+            self._reap_if_exited()
+
     def _reap_if_exited(self) -> None:
         """If the process has exited, record whether it failed and should be resumed."""
         started = self._started
@@ -195,6 +209,11 @@ class BackgroundCommand:
                 (self._root / RESUME_FILE).unlink()
         if code != 0 and not started.is_stopped_by_user:
             self._failure = FailedCommand(task, failure_reason(code, error_lines))
+        elif started.later and not started.is_stopped_by_user:
+            try:
+                self.start(*started.later)
+            except InputError as error:
+                self._failure = FailedCommand(started.later[0], str(error))
 
 
 def failure_reason(code: int, error_lines: list[str]) -> str:

@@ -1,10 +1,11 @@
 """Dash components that start and stop `paxoscope` commands, or mark their results as preliminary.
 
 Results are preliminary while their command is running, and if it was stopped before its end.
-The buttons need no callbacks: `activity.js` handles clicks on `data-start` and `data-stop`.
+The buttons need no callbacks: `activity.js` handles clicks on `data-start` and the like.
 """
 
-from collections.abc import Sequence
+import shlex
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 import dash_mantine_components as dmc
@@ -14,6 +15,7 @@ from dashboards.app import activity, tasks
 from dashboards.app.activity import RunningCommand
 from dashboards.app.result_index import ResultIndex
 from experiments.errors import InputError
+from experiments.jobs.job_file import FolderJobs, read_jobs
 
 
 def start_button(
@@ -41,15 +43,16 @@ def running_notice(command: RunningCommand) -> Any:
     if not command.is_ours:
         text = f"A terminal is running {command.title}. Only one sweep runs at a time."
         return dmc.Text(text, size="sm")
+    action, label = command.ending
     stop = dmc.Button(
-        f"Stop {command.title}",
+        f"{label} {command.title}",
         variant="default",
         # A long title may take several lines.
         h="auto",
         mih=36,
         py=6,
         styles={"label": {"whiteSpace": "normal"}},
-        **{"data-stop": command.folder},
+        **{f"data-{action}": command.folder},
     )
     text = "Only one sweep runs at a time. If you stop this one, its finished runs stay."
     return dmc.Group([stop, dmc.Text(text, size="sm")], gap="xs")
@@ -77,7 +80,7 @@ def preliminary(results: ResultIndex, *names: str) -> list[Any]:
             return [_preliminary_note(text)]
     for folder in activity.unfinished_folders(results, running):
         if writes_shown_folder(folder):
-            return [_stopped_note(results, running, folder)]
+            return [_stopped_note(results, running, folder), *_fetch_notes(results, folder)]
     return []
 
 
@@ -86,6 +89,21 @@ def _stopped_note(results: ResultIndex, running: Sequence[RunningCommand], folde
     if buttons := start_button(results, running, folder, "Resume", size="compact-sm"):
         return _preliminary_note(text, *buttons)
     return _preliminary_note(f"{text} To resume it, repeat its command.")
+
+
+def _fetch_notes(results: ResultIndex, folder: str) -> Iterator[Any]:
+    """Yield the command that fetches a folder's last job, if the head has forgotten that job."""
+    cluster = results.cluster_state
+    if cluster is None or cluster.why_unavailable or not activity.can_start_suites(results):
+        return
+    jobs = read_jobs(results.root / folder) or FolderJobs()
+    if jobs.last and jobs.last not in {*jobs.fetched, *cluster.jobs}:
+        options = "--address", cluster.address, "--out", str(results.root / folder)
+        text = (
+            "The cluster does not know its job. If the head has restarted, fetch what it has kept:"
+        )
+        yield dmc.Text(text, size="sm", mt="xs")
+        yield copyable_command(shlex.join(["paxoscope", "fetch", jobs.last, *options]))
 
 
 def _preliminary_note(text: str, *buttons: Any) -> Any:

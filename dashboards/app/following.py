@@ -125,6 +125,7 @@ def tokens(results: ResultIndex, changes: Iterable[Change], folder: str = "") ->
         activity.failures(results),
         results.background.started_at_ns,
         _linked_jobs(results),
+        results.cluster_state and bool(results.cluster_state.why_unavailable),
     )
     progresses = [command.progress for command in running if command.progress]
     token_by_change = {}

@@ -33,6 +33,12 @@ from experiments.suite import Suite, built_in_suites, evaluations, load_suite
 DEMO = "intro"
 REPRODUCTION = "reproduction-quick"
 
+CLUSTER_SUITES = ("leader_cpu", "leader_link")
+"""The suites that a dashboard with a cluster offers to run there."""
+
+BOTH_CLUSTER_SUITES = "+".join(CLUSTER_SUITES)
+"""The name by which a button starts them. It is no plain name, so no folder has it."""
+
 RESERVED = (REPRODUCTION, "reproduction")
 """The folders of `paxoscope reproduce`, which no sweep may take."""
 

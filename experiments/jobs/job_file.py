@@ -22,7 +22,7 @@ class FolderJobs(msgspec.Struct, frozen=True):
     fetched: frozenset[str] = frozenset()
     """The jobs that have ended, and whose results are all in the folder."""
     incomplete: frozenset[str] = frozenset()
-    """The jobs that have ended, but whose last download lacked results."""
+    """The jobs that have ended, but whose last download lacked results, and those given up on."""
 
     @property
     def last(self) -> str:
@@ -63,6 +63,12 @@ def mark_downloaded(folder: Path, job_id: str, *, is_complete: bool) -> None:
     else:
         incomplete |= {job_id}
     _write(folder, FolderJobs(jobs.ids, fetched, incomplete))
+
+
+def give_up(folder: Path) -> None:
+    """End a folder's wait for its jobs. They can still be fetched. Raise OSError."""
+    if jobs := read_jobs(folder):
+        _write(folder, replace(jobs, incomplete=jobs.incomplete | {*jobs.awaited}))
 
 
 def _write(folder: Path, jobs: FolderJobs) -> None:

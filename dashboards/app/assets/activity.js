@@ -3,7 +3,7 @@
 
 (() => {
     const ROUTE = "/activity";
-    const ACTIONS = ["start", "stop", "dismiss"]; // Each is a route, and a data attribute of buttons.
+    const ACTIONS = ["start", "stop", "abandon", "dismiss"]; // Each is a route, and a data attribute of buttons.
     const SLOW_CHANGES = ["runs", "scorecards"]; // Their pages take long to draw.
     const QUICK_CHANGES = ["progress", "metrics"]; // They replace no figure.
     const addressOf = (path) => globalThis.paxoscopePrefix.address(path);
@@ -143,8 +143,8 @@
         button.hidden = !row.button;
         button.textContent = row.button;
         button.ariaLabel = `${row.button} ${row.title}`;
-        button.removeAttribute(row.has_failed ? "data-stop" : "data-dismiss");
-        button.setAttribute(row.has_failed ? "data-dismiss" : "data-stop", row.folder);
+        ACTIONS.forEach((action) => delete button.dataset[action]);
+        button.dataset[row.action] = row.folder;
     }
 
     // --- Buttons and links -----------------------------------------------------------------------
@@ -175,9 +175,9 @@
     }
 
     function refusalRow(title, action, error) {
-        const text = `was not ${action === "stop" ? "stopped" : "started"}: ${error}`;
-        const button = "Dismiss";
-        return { folder: "", title, text, share: 0, address: "/start", button, has_failed: true };
+        const text = `was not ${action === "start" ? "started" : "stopped"}: ${error}`;
+        const button = { button: "Dismiss", action: "dismiss" };
+        return { folder: "", title, text, share: 0, address: "/start", ...button, has_failed: true };
     }
 
     function open(address) {
@@ -188,7 +188,7 @@
     }
 
     document.addEventListener("click", (event) => {
-        const button = event.target.closest("[data-start], [data-stop], [data-dismiss]");
+        const button = event.target.closest(ACTIONS.map((name) => `[data-${name}]`).join());
         const link = event.target.closest("#activity a");
         if (button) {
             const action = ACTIONS.find((name) => name in button.dataset);

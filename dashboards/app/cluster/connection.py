@@ -15,10 +15,12 @@ from typing import NamedTuple
 
 from dashboards.app.cluster.follower import Follower
 from experiments.errors import ConnectionFailed, InputError, brief
+from experiments.jobs import job_file
 from experiments.jobs.cluster_state import ClusterState
 from experiments.jobs.job_client import RayJobClient
 from experiments.jobs.job_file import FolderJobs
 from experiments.jobs.survey import survey
+from experiments.storage.progress_file import mark_unfinished
 
 SURVEY_S = 5.0
 """The time between two surveys and searches for job files, unless a page finds a new job."""
@@ -128,6 +130,27 @@ class ClusterConnection:
         self._stop_failures.pop(folder, None)
         Thread(target=self._send_stop, args=(folder, job.ids), name="stop", daemon=True).start()
 
+    def give_up(self, folder: str) -> None:
+        """Stop waiting for the jobs of a folder, whose cluster is unavailable. Raise InputError."""
+        job = self.followed().get(folder)
+        if job is None:
+            return
+        if not job.problem:
+            raise InputError("the cluster answers again")
+        with self._lock:
+            try:
+                job_file.give_up(self._root / folder)
+            except OSError as error:
+                raise InputError(f"{folder}: cannot be written: {error.strerror}") from error
+            mark_unfinished(self._root / folder)
+            for (name, _), follower in self._followers.items():
+                if name == folder:
+                    follower.close()
+            self._followers = {
+                key: each for key, each in self._followers.items() if key[0] != folder
+            }
+        self._stop_failures.pop(folder, None)
+
     def _send_stop(self, folder: str, job_ids: Collection[str]) -> None:
         is_any_new = any(job_id not in self.state.jobs for job_id in job_ids)
         try:
@@ -144,7 +167,7 @@ class ClusterConnection:
             folders = self._jobs_by_folder()
             if self._survey():
                 self._sought_ids = {job_id for jobs in folders.values() for job_id in jobs.awaited}
-            self._update_followers(folders)
+            self._update_followers()
             self._is_survey_due.wait(SURVEY_S)
             self._is_survey_due.clear()
 
@@ -166,11 +189,12 @@ class ClusterConnection:
                 self.state = self.state._replace(problem=problem)
             return not self.state.problem
 
-    def _update_followers(self, folders: Mapping[str, FolderJobs]) -> None:
+    def _update_followers(self) -> None:
         """Follow the awaited jobs that the cluster lists, and none that it or a folder forgot."""
         with self._lock:
             if self._is_closing.is_set():
                 return
+            folders = self._jobs_by_folder()  # A user may have given up during the survey.
             followers = {}
             for (folder, job_id), follower in self._followers.items():
                 jobs = folders.get(folder, FolderJobs())

@@ -28,7 +28,10 @@ def status(
     parts = preliminary(results, name, *baselines)
     command = next((each for each in running if activity.is_within(name, each.folder)), None)
     if command and command.problem:
-        outlook = "The fetched runs are saved. The others follow when the cluster is back."
+        outlook = (
+            "The fetched runs are saved. The others follow when the cluster is back. "
+            "If it is gone for good, give up on the job in the bar above."
+        )
         parts.append(error_alert("The cluster is unavailable", outlook))
     elif command:
         view = current_run.view(command.folder)

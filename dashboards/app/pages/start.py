@@ -5,6 +5,7 @@ questions, the form of `start_form`, and the other built-in suites. Both have ca
 `Task` has its duration, a button and its command line.
 """
 
+import shlex
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import Any
@@ -54,6 +55,7 @@ def welcome(results: ResultIndex, running: Sequence[RunningCommand]) -> Any:
     three_columns: Any = {"base": 1, "md": 3}
     parts = [
         html.Div([html.H1("A laboratory for consensus"), note(_ABOUT)]),
+        *_cluster_card(results, running),
         dmc.SimpleGrid([_demo_card(results, running), form], cols=_COLUMNS),
         dmc.SimpleGrid(further_cards, cols=three_columns),
     ]
@@ -94,9 +96,9 @@ def connect(app: Dash, results: ResultIndex) -> None:
 def _task_cards(results: ResultIndex) -> Any:
     running = activity.running_commands(results)
     cards = [_demo_card(results, running), reproduction_card(results, running)]
-    return dmc.Stack(
-        [*map(running_notice, activity.blocking(running)), dmc.SimpleGrid(cards, cols=_COLUMNS)]
-    )
+    notices = map(running_notice, activity.blocking(running))
+    grid = dmc.SimpleGrid(cards, cols=_COLUMNS)
+    return dmc.Stack([*notices, *_cluster_card(results, running), grid])
 
 
 def _questions(*, has_form: bool) -> Iterator[Any]:
@@ -142,6 +144,28 @@ def reproduction_card(
         text="Test the S-Paxos paper's claims, taken from published notes and the authors' code.",
         action="Reproduce the paper",
         variant=variant,
+    )
+
+
+def _cluster_card(results: ResultIndex, running: Sequence[RunningCommand]) -> Iterator[Any]:
+    """Yield the card that offers to measure the cluster, if this reader has a cluster."""
+    cluster = results.cluster_state
+    if cluster is None or not activity.can_start_suites(results):
+        return
+    start: Any = {"data-start": tasks.BOTH_CLUSTER_SUITES}
+    is_blocked = bool(activity.blocking(running, is_job=True) or cluster.why_unavailable)
+    button = dmc.Button("Measure the cluster", disabled=is_blocked, **start)
+    commands = (
+        shlex.join(["paxoscope", "submit", name, "--address", cluster.address, "--follow"])
+        for name in tasks.CLUSTER_SUITES
+    )
+    remark = cluster.why_unavailable or f"It has {cluster.size_text}. Allow up to 20 min."
+    yield _card(
+        "Your cluster",
+        "Compare JPaxos and S-Paxos on three of its machines, with the clients on a fourth: first "
+        "with the leader's CPU as the bottleneck, then with its link.",
+        *map(copyable_command, commands),
+        dmc.Group([button, note(remark)], gap="4px 12px"),
     )
 
 

@@ -12,8 +12,10 @@ from typer.testing import CliRunner
 
 from dashboards.app import activity, server, server_pipe, tasks
 from dashboards.app.cluster import connection, follower
-from dashboards.app.pages import cluster_jobs, result_sweeps, start_form
+from dashboards.app.command_controls import preliminary
+from dashboards.app.pages import cluster_jobs, result_sweeps, so_far, start_form
 from dashboards.app.result_index import ResultIndex
+from dashboards.app.sweep_routes import PATH as SWEEPS
 from experiments.cli.app import app
 from experiments.errors import ConnectionFailed, InputError
 from experiments.jobs import job_file
@@ -144,6 +146,62 @@ def test_an_outage_is_one_line_and_loses_nothing(lab: Lab, outage: Exception) ->
     lab.client.finish_run("b")
     lab.client.outage = None
     wait_until(lambda: lab.runs() == ["a", "b"])
+
+
+def _give_up(lab: Lab) -> None:
+    lab.follow()
+    assert lab.click("abandon") == 400
+    lab.client.outage = ConnectionFailed("is off")
+    wait_until(lambda: [row["action"] for row in lab.rows()] == ["abandon"])
+    assert lab.click("abandon", headers={"X-Forwarded-For": "somewhere"}) == 400
+    assert lab.click("abandon") == 200
+    wait_until(lambda: not lab.rows())
+
+
+def test_a_sweep_that_was_given_up_on_stays_stopped_and_can_be_deleted(lab: Lab) -> None:
+    _give_up(lab)
+    lab.restart()
+    (row,) = lab.browser.get(SWEEPS).get_json()["sweeps"]
+    assert (row["status"], lab.runs()) == ("stopped", ["a"])
+    assert lab.browser.post(f"{SWEEPS}/delete", json={"name": "tiny"}).status_code == 200
+
+
+def test_a_job_that_was_given_up_on_is_offered_if_its_cluster_returns(lab: Lab) -> None:
+    _give_up(lab)
+    lab.client.finish_run("b")
+    lab.client.outage = None
+    wait_until(lambda: JOB in texts(cluster_jobs.job_list(lab.results)))
+    assert (lab.click("start"), lab.runs()) == (400, ["a"])
+    cluster_jobs.fetch(lab.results, JOB)
+    wait_until(lambda: lab.runs() == ["a", "b"])
+
+
+def test_the_page_of_a_forgotten_job_names_the_command_that_fetches_it(
+    lab: Lab, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    lab.follow()
+    monkeypatch.setattr(lab.client, "jobs", list)
+    command = f"paxoscope fetch {JOB} --address {ADDRESS} --out {lab.folder}"
+    wait_until(lambda: command in texts(preliminary(lab.results, "tiny")))
+
+
+def test_the_welcome_submits_both_cluster_suites_into_new_folders(
+    lab: Lab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    calls, root = tmp_path / "calls", lab.results.root
+    record = f"import sys; print(*sys.argv[1:], file=open({str(calls)!r}, 'a'))"
+    monkeypatch.setattr(server_pipe, "PROGRAM", record)
+    assert ADDRESS in texts(so_far.results_layout(lab.results, ""))
+    (root / "leader_cpu").mkdir(parents=True)
+    (root / "leader_cpu/mine.txt").touch()
+    answer = lab.browser.post("/activity/start", json={"name": tasks.BOTH_CLUSTER_SUITES})
+    assert answer.get_json() == {"address": "/?folder=leader_cpu-2"}
+    folders = [root / "leader_cpu-2", root / "leader_link"]
+    expected = [f"submit {each}/suite.toml --address {ADDRESS} --out {each}" for each in folders]
+    wait_until(lambda: calls.exists() and calls.read_text().splitlines() == expected)
+    for name, folder in zip(tasks.CLUSTER_SUITES, folders, strict=True):
+        assert load_suite(str(folder / store.SUITE_FILE)) == load_suite(name)
+        assert tasks.task_of_folder(folder.name, root, lab.results.cluster_state).submits_job
 
 
 def test_no_job_is_submitted_during_an_outage(lab: Lab) -> None:
