@@ -1,4 +1,5 @@
-# Three machines of your own, for Ray's cluster launcher: `ray up docs/cluster/on-premises.yaml`.
+# Four machines of your own, for Ray's cluster launcher: `ray up docs/cluster/on-premises.yaml`.
+# Three run the hosts, and one the clients. If you have only three, remove a worker: the clients then join a host.
 # Enter their addresses, your user and your key. Each needs rsync, and the same Python 3.x (3.11 or newer) with venv.
 # Run the launcher in the checkout: it copies the current folder to every machine.
 cluster_name: paxoscope
@@ -9,7 +10,7 @@ auth_mode: token
 provider:
   type: local
   head_ip: 192.0.2.10 # Addresses in the network that you want to measure.
-  worker_ips: [192.0.2.11, 192.0.2.12]
+  worker_ips: [192.0.2.11, 192.0.2.12, 192.0.2.13]
   # external_head_ip: 203.0.113.10 # If you reach the head only by another network.
 
 auth:

@@ -6,12 +6,11 @@ Submit it again to resume. Ray copies this file to the head, where Paxoscope fin
 """
 
 import argparse
+import json
 import shlex
 import subprocess
 import sys
 from pathlib import Path
-
-CLUSTER_FILE = "docs/cluster/on-premises.yaml"
 
 parser = argparse.ArgumentParser(epilog="Other options go to `paxoscope reproduce`.")
 parser.add_argument("--full", action="store_true", help="use all runs, not only the quick ones")
@@ -28,7 +27,10 @@ if not options.full:
 exit_code = subprocess.call(command)  # noqa: S603 - the arguments are the user's own.
 
 if (folder / "report.html").exists():
-    fetch = ["ray", "rsync-down", CLUSTER_FILE, str(folder), "cluster-results/"]
+    copy = Path.home() / "ray_bootstrap_config.yaml"  # The head's copy of the cluster file is JSON.
+    is_aws = copy.is_file() and json.loads(copy.read_text())["provider"]["type"] == "aws"
+    cluster_file = "docs/cluster/aws.yaml" if is_aws else "docs/cluster/on-premises.yaml"
+    fetch = ["ray", "rsync-down", cluster_file, str(folder), "cluster-results/"]
     print(f"\nTo open cluster-results/{folder.name}/report.html, fetch the results:")
     print(f"  {shlex.join(fetch)}")
 sys.exit(exit_code)

@@ -1,5 +1,6 @@
 """The example files for Ray's cluster launcher are valid and complete."""
 
+import json
 import runpy
 import shutil
 import subprocess
@@ -14,8 +15,12 @@ from packaging.version import Version
 from ray.autoscaler._private.local.config import get_state_path
 from ray.autoscaler._private.util import prepare_config, validate_config
 
+import paxoscope
+from experiments.storage.store import ResultsWriter
+from experiments.suite import Suite
 from tests.support.cloud import assert_scales_from_zero
 from tests.support.command_parser import parse
+from tests.support.results.single_run import row_of, tables
 
 ROOT = Path(__file__).parents[2]
 FILES = sorted(ROOT.glob("docs/cluster/*.yaml"))
@@ -93,6 +98,63 @@ def test_the_script_reproduces_into_the_folder_that_it_names(
     with pytest.raises(SystemExit, match="1"):
         runpy.run_path(str(ROOT / "docs/cluster/reproduce.py"))
     assert f"cluster-results/{name}/report.html" in capsys.readouterr().out
+
+
+@pytest.fixture
+def measured(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> dict[Path, str]:
+    """Return the suite of each folder that a script runs. Each gets one run."""
+    suites = {}
+
+    def run(suite: str, out: Path) -> paxoscope.Results:
+        suites[out] = suite
+        with ResultsWriter(out, Suite(name=suite)) as results:
+            results.save_run(row_of("a", suite=suite), tables())
+        return paxoscope.load(out)
+
+    monkeypatch.setenv("HOME", str(tmp_path))
+    monkeypatch.setattr(paxoscope, "run", run)
+    monkeypatch.setattr(paxoscope.Results, "report", lambda _: "report.html")
+    return suites
+
+
+def _measure(monkeypatch: pytest.MonkeyPatch, *arguments: str) -> None:
+    monkeypatch.setattr(sys, "argv", ["real_hosts.py", *arguments])
+    with pytest.raises(SystemExit, match="0"):
+        runpy.run_path(str(ROOT / "docs/cluster/real_hosts.py"), run_name="__main__")
+
+
+@pytest.mark.parametrize("path", FILES, ids=lambda path: path.stem)
+def test_the_measuring_script_ends_with_its_commands_and_both_answers(
+    path: Path,
+    measured: dict[Path, str],
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    (tmp_path / "ray_bootstrap_config.yaml").write_text(json.dumps(_config(path)))
+    (tmp_path / "results/leader-2").mkdir(parents=True)
+    _measure(monkeypatch)
+    out, file = tmp_path / "results/leader", path.relative_to(ROOT)
+    assert measured == {out / suite: suite for suite in ("leader_cpu", "leader_link")}
+    lines = capsys.readouterr().out.splitlines()
+    assert f"  ray rsync-down {file} {out} cluster-results/" in lines
+    assert f"  ray submit {file} docs/cluster/real_hosts.py -- --out {out}-3" in lines
+    answers = {suite: paxoscope.load(folder).findings for folder, suite in measured.items()}
+    assert lines[-2:] == [f"{suite}: {answer.sentence}" for suite, answer in answers.items()]
+
+
+def test_the_measuring_script_only_resumes_a_folder_with_one_suite(
+    measured: dict[Path, str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    folder = tmp_path / "results/second"
+    with ResultsWriter(folder, Suite(name="real_hosts")):
+        pass
+    _measure(monkeypatch, "--out", str(folder))
+    assert measured == {folder: "real_hosts"}
+
+
+def test_the_file_for_local_machines_has_one_for_the_clients() -> None:
+    assert len(_config(ROOT / "docs/cluster/on-premises.yaml")["provider"]["worker_ips"]) == 3
 
 
 def test_the_hosts_on_aws_scale_from_zero(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -112,7 +112,7 @@ asyncio.run(main(*sys.argv[1:]))
 
 
 class Laptop:
-    """A checkout on the laptop of a test bed, whose cluster file names the three hosts."""
+    """A checkout on the laptop of a test bed, whose cluster file names its three or four hosts."""
 
     def __init__(self, hosts: SshHosts) -> None:
         self.hosts = hosts
@@ -121,6 +121,8 @@ class Laptop:
             shutil.copytree(ROOT / name, self.checkout / name)
         for name in FILES:
             shutil.copy(ROOT / name, self.checkout)
+        if len(hosts.names) == 3:
+            self.edit_cluster_file(", 192.0.2.13", "")
         for number, host in enumerate(hosts.names):
             self.edit_cluster_file(f"192.0.2.1{number}", hosts.address(host))
             _lend_packages(hosts.home(host) / "paxoscope-env")
@@ -205,13 +207,13 @@ def _open_files_of_raylets(hosts: SshHosts) -> list[int]:
 
 
 @pytest.fixture
-def hosts(tmp_path: Path) -> Iterator[SshHosts]:
-    """Return three hosts with sshd, whose firewalls admit the ports that the guide names."""
+def hosts(tmp_path: Path, request: pytest.FixtureRequest) -> Iterator[SshHosts]:
+    """Return hosts with sshd, by default three, whose firewalls admit the guide's ports."""
     try:
         ssh_hosts.check_prerequisites()
     except InputError as error:
         pytest.skip(str(error))
-    with ssh_hosts.ssh_hosts(tmp_path, 3, VARIABLES) as started:
+    with ssh_hosts.ssh_hosts(tmp_path, getattr(request, "param", 3), VARIABLES) as started:
         number = str(started.bed.number)
         with if_abandoned(sys.executable, "-m", "experiments", "testbed", "down", number):
             started.open_ports(PORTS)
@@ -360,6 +362,7 @@ def test_the_paper_is_reproduced_with_the_commands_of_the_guide(
 
 @pytest.mark.release
 @pytest.mark.timeout(REPRODUCTION_S)
+@pytest.mark.parametrize("hosts", [4], indirect=True)
 def test_the_commands_of_the_readme_measure_the_machines(laptop: Laptop) -> None:
     (commands,) = (each for each in blocks(read("../README.md"), "console") if "ray up" in each)
     up, submit = commands.splitlines()
@@ -369,14 +372,16 @@ def test_the_commands_of_the_readme_measure_the_machines(laptop: Laptop) -> None
     print(output)
     (fetch,) = (line for line in output.splitlines() if "ray rsync-down" in line)
     laptop.run(fetch)
-    results = paxoscope.load(laptop.checkout / "cluster-results/real_hosts")
-    assert (results.folder / "report.html").stat().st_size > 0
-    for name, row in zip(("JPaxos", "S-Paxos"), results.table().itertuples(), strict=True):
-        (line,) = re.findall(rf"^ {name}  .*", output, re.MULTILINE)
-        numbers = [float(each) for each in re.findall(r"\d[\d.]*", line.replace(",", ""))]
-        assert numbers[0] == pytest.approx(row.throughput_rps, rel=0.01)
-        assert pytest.approx(row.latency_ms_p50, rel=0.01) in numbers
-    runs = results.runs
-    assert {*runs["nodes"]} == {3}
-    assert {*runs.loc[runs["arrival_rate_rps"] > 0, "protocol"]} == {"jpaxos", "spaxos"}
+    for suite in ("leader_cpu", "leader_link"):
+        results = paxoscope.load(laptop.checkout / "cluster-results/leader" / suite)
+        assert (results.folder / "report.html").stat().st_size > 0
+        assert f"{suite}: {results.findings.sentence}" in output
+        runs = results.runs
+        assert ({*runs["nodes"]}, {*runs["clients_apart"]}) == ({3}, {1})
+        assert {*runs.loc[runs["arrival_rate_rps"] > 0, "protocol"]} == {"jpaxos", "spaxos"}
+        for name, row in zip(("JPaxos", "S-Paxos"), results.table().itertuples(), strict=True):
+            line, output = re.split(rf"^ {name}  (.*)", output, maxsplit=1, flags=re.MULTILINE)[1:]
+            numbers = [float(each) for each in re.findall(r"\d[\d.]*", line.replace(",", ""))]
+            assert numbers[0] == pytest.approx(row.throughput_rps, rel=0.01)
+            assert pytest.approx(row.latency_ms_p50, rel=0.01) in numbers
     assert laptop.hosts.packets_to_outside() == 0
