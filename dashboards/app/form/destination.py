@@ -19,6 +19,7 @@ from experiments.errors import InputError
 from experiments.schema.validity import OK
 from experiments.storage import RUNS_FILE, store, trash
 from experiments.suite import Suite, built_in_suites
+from experiments.suite.definition import Survey
 from experiments.suite.run_config import Value
 
 NAME_LENGTH_MAX = 60
@@ -36,6 +37,8 @@ class Destination(NamedTuple):
     """The runs that the folder has already."""
     continued: Path | None = None
     """The folder's path, if the sweep continues an existing one."""
+    survey: Survey | None = None
+    """The survey of a continued folder. Its runs depend on it."""
 
 
 def is_plain_name(name: str) -> bool:
@@ -63,7 +66,7 @@ def choose(name: str, suite: Suite, root: Path, reserved: Collection[str] = ()) 
         with suppress(InputError):
             former = origins.stored(folder, name).suite
             if extends(suite, former):
-                return Destination(name, former.name, _finished_ids(folder), folder)
+                return Destination(name, former.name, _finished_ids(folder), folder, former.survey)
     is_of_other_suite = name in built_in_suites() and not has_same_points(
         origins.built_in(name).suite, suite
     )

@@ -27,7 +27,9 @@ DEFAULTS = Suite(name="defaults")
 
 REFERENCE_RATE = "reference_rate_rps"
 
-_UNEDITABLE_KEYS = ("revision", "p99_ms_max", "subject", "measure", "percentile", REFERENCE_RATE)
+_UNEDITABLE_KEYS = (
+    "revision", "p99_ms_max", "subject", "measure", "percentile", "fills_link", REFERENCE_RATE,
+)  # fmt: skip
 """The keys of a suite that have no field. The form keeps their values."""
 
 

@@ -123,7 +123,7 @@ def review(
     except InputError as error:
         result.errors[NAME] = str(error)
     else:
-        result.suite = replace(result.suite, name=result.destination.suite_name)
+        result.suite = replace(result.suite, name=chosen.suite_name, survey=chosen.survey)
     is_rerun = origin.kind == "folder" and result.destination and not result.destination.continued
     if is_rerun and size.has_automatic_rates(result.suite):
         result.suite = prepare_sweep(result.suite, root / name, origin=root / origin.name).suite

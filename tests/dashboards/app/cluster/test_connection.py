@@ -7,6 +7,7 @@ from threading import enumerate as all_threads
 from typing import Any
 
 import pytest
+from msgspec.structs import replace
 from ray.job_submission import JobStatus
 from typer.testing import CliRunner
 
@@ -22,6 +23,7 @@ from experiments.jobs import job_file
 from experiments.storage import store
 from experiments.storage.completeness import is_finished
 from experiments.suite import Suite, load_suite
+from experiments.suite.definition import Survey
 from tests.support.fake_job_client import ADDRESS, JOB, FakeClient
 from tests.support.page_content import texts
 from tests.support.pages.dashboard_server import TIMEOUT_S
@@ -202,6 +204,19 @@ def test_the_welcome_submits_both_cluster_suites_into_new_folders(
     for name, folder in zip(tasks.CLUSTER_SUITES, folders, strict=True):
         assert load_suite(str(folder / store.SUITE_FILE)) == load_suite(name)
         assert tasks.task_of_folder(folder.name, root, lab.results.cluster_state).submits_job
+
+
+@pytest.mark.parametrize("name", tasks.CLUSTER_SUITES)
+@pytest.mark.parametrize("is_job", [False, True])
+def test_a_surveyed_sweep_can_be_resumed(lab: Lab, name: str, is_job: bool) -> None:
+    suite, root = load_suite(name), lab.results.root
+    survey = Survey(can_pin=True, client_actors_max=2)
+    sized = {"request_bytes": 4000} | suite.base
+    with store.ResultsWriter(root / name, replace(suite, survey=survey, base=sized)):
+        if is_job:
+            job_file.mark_for_cluster(root / name)
+    task = tasks.task_of_folder(name, root, lab.results.cluster_state)
+    assert (task.submits_job, tasks.conflict(task, root)) == (is_job, "")
 
 
 def test_no_job_is_submitted_during_an_outage(lab: Lab) -> None:
