@@ -23,7 +23,6 @@ from experiments.runner.observer import SweepObserver
 from experiments.runner.on_ray.address_line import AddressLine
 from experiments.runner.on_ray.placement_floor import PlacementFloor
 from experiments.runner.on_ray.ray_address import describe_place, find_cluster
-from experiments.runner.on_ray.survey import surveyed
 from experiments.runner.plan import Forecast, Plan
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.preparation import PreparedSweep
@@ -32,6 +31,7 @@ from experiments.runner.progress.monitor import ProgressWriter
 from experiments.runner.progress.progress_display import ProgressDisplay, warn_of_other_version
 from experiments.runner.progress.state import CommandProgress
 from experiments.runner.progress.time_estimate import Pace
+from experiments.runner.search.survey import run_to_survey, with_survey
 from experiments.runner.suite_plan import first_stage, placed_runs_of, plan_of, rows_of, searches_of
 from experiments.runner.sweep import Backend, drive, has_changed_files
 from experiments.schema.rows import Run
@@ -185,8 +185,8 @@ class Command:
         self, suite: Suite, folder: Path, observers: Sequence[SweepObserver] = ()
     ) -> FinishedSuite:
         """Search the peaks of a suite if it asks for them, and run its missing runs."""
-        suite = surveyed(suite, self._address)
         with ResultsWriter(folder, suite) as results:
+            suite = self._surveyed(suite, results)
             plan = self.drive_until_placed_alike(
                 partial(plan_of, suite, results), results, observers
             )
@@ -237,6 +237,17 @@ class Command:
             repeated |= misplaced
             plan = new_plan()
             self._console.print_progress("Nodes have joined. Repeating the runs that shared nodes.")
+
+    def _surveyed(self, suite: Suite, results: ResultsWriter) -> Suite:
+        """Survey the nodes if a suite needs that, and store the result in its folder."""
+        if (run := run_to_survey(suite)) is None:
+            return suite
+        self._floor.note_runs(placed_runs_of(suite, results))
+        self._show(first_stage(suite, results), results.folder)
+        with with_hint(partial(_resume_hint, suite, results, self._resume_with, None)):
+            suite = with_survey(suite, self._backends.survey(run), run.config.replicas)
+        results.save_suite(suite)
+        return suite
 
     def _prepare(
         self, plan: Plan, folder: Path, ready: list[RunSpec]

@@ -1,5 +1,6 @@
 """A backend without a cluster. It computes its measurements from the configuration."""
 
+import math
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import nullcontext
 from functools import partial
@@ -8,6 +9,7 @@ from typing import Self
 import pandas as pd
 import pytest
 
+from actors.cluster.inventory import Node
 from experiments.metrics.run_result import RunResult
 from experiments.runner.backends import Backends
 from experiments.runner.events import Ended, RunEvent, Started
@@ -22,6 +24,8 @@ from experiments.suite import RunSpec
 from experiments.suite.run_config import BIN_S, RunConfig
 
 REQUESTS_PER_CLIENT_AND_BIN = 7
+
+WORKSTATION = Node("machine", frozenset(range(8)), math.inf, "Z80")
 
 
 def measured(config: RunConfig, outcome: str = "ok", safety: str = "ok") -> RunResult:
@@ -63,7 +67,10 @@ def measured(config: RunConfig, outcome: str = "ok", safety: str = "ok") -> RunR
 class FakeBackend:
     """Finishes every run immediately with the result of `behave`."""
 
-    def __init__(self, behave: Callable[[RunConfig], RunResult] = measured) -> None:
+    def __init__(
+        self, behave: Callable[[RunConfig], RunResult] = measured, node: Node = WORKSTATION
+    ) -> None:
+        self._node = node
         self._behave = behave
         self.ran: list[RunConfig] = []
         self.is_open = False
@@ -74,6 +81,9 @@ class FakeBackend:
 
     def __exit__(self, *_: object) -> None:
         self.is_open = False
+
+    def survey(self, _: RunConfig) -> list[Node]:
+        return [self._node]
 
     def run_all(self, runs: Iterable[RunSpec]) -> Iterator[RunEvent]:
         assert self.is_open

@@ -7,13 +7,11 @@ import numpy as np
 import pytest
 
 import paxoscope
-from actors.cluster.inventory import Node
 from actors.protocols.clients.latency_histogram import buckets_of
 from experiments.metrics.run_result import RunResult
 from experiments.model.capacity import batch_settings
-from experiments.runner.on_ray import survey
 from experiments.suite.run_config import BIN_S, RunConfig
-from tests.support.fake_backend import FakeBackend, measured, use_fake_backends
+from tests.support.fake_backend import WORKSTATION, FakeBackend, measured, use_fake_backends
 
 PEAKS_RPS = {"jpaxos": 50_000, "spaxos": 100_000}
 
@@ -45,16 +43,14 @@ def served(config: RunConfig, rate_rps: float | None = None, **timeline: float) 
 
 
 class FakeRealHosts:
-    """Runs suites into one folder, on a machine with `cores`. `ran` has the last command's runs."""
+    """Runs suites into one folder, on one `node`. `ran` has the last command's runs."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, folder: Path) -> None:
         self.folder = folder
-        self.node = Node("machine", frozenset(range(8)), np.inf, "CPU")
+        self.node = WORKSTATION
         self.behave: Behave = served
         self.ran: list[RunConfig] = []
-        monkeypatch.setattr(survey, "this_node", lambda: self.node)
-        monkeypatch.setattr(survey, "connected_cluster", lambda: None)
-        use_fake_backends(monkeypatch, lambda _: FakeBackend(self._run))
+        use_fake_backends(monkeypatch, lambda _: FakeBackend(self._run, self.node))
 
     def run(self, suite: str = "real_hosts", **settings) -> paxoscope.Results:
         self.ran = []

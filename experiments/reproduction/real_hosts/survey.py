@@ -1,15 +1,18 @@
 """Finds the hardware for a measurement: the given cluster, or else what this machine allows."""
+# ruff: noqa: PLC0415 # Ray is slow to import, and only a cluster needs it.
 
 from collections.abc import Iterable, Sequence
 
 from actors import operating_system
+from actors.cluster.demand import Demand
+from actors.cluster.errors import ClusterError
 from actors.cluster.inventory import Node, this_node
+from actors.cluster.node_selector import NodeSelector
 from actors.notation.formatting import counted
-from experiments.errors import InputError
+from experiments.errors import InputError, RunFailed
 from experiments.reproduction.real_hosts import hardware
 from experiments.reproduction.real_hosts.hardware import HOST_COUNTS, Hardware, Setup
 from experiments.runner.on_ray.ray_address import find_cluster
-from experiments.runner.on_ray.survey import nodes_of_cluster
 from experiments.runner.planning.fairness import client_cores, cores_needed
 from experiments.runner.progress.machine_pace import least_slowness
 from experiments.suite.run_config import RunConfig
@@ -27,7 +30,26 @@ def find_hardware(address: str | None, hosts: int = max(HOST_COUNTS)) -> Hardwar
     cluster = find_cluster(address)
     if cluster is None:
         return _hardware_of_this_machine()
-    return _hardware_of_cluster(nodes_of_cluster(cluster, RunConfig(replicas=hosts)))
+    return _hardware_of_cluster(nodes_of_cluster(cluster, hosts))
+
+
+def nodes_of_cluster(cluster: str, hosts: int) -> list[Node]:
+    """Scale a cluster up for `hosts` hosts if possible, and return its nodes. Raise RunFailed."""
+    from actors.cluster import node_survey
+    from actors.cluster.autoscaler import NodeLease
+    from experiments.runner.on_ray.ray_connection import RayConnection
+
+    for_hosts = NodeSelector.parse(RunConfig().host_labels)
+    for_clients = NodeSelector.parse(RunConfig().client_labels)
+    demand = Demand((for_hosts,) * hosts, for_clients, client_cores(hosts), is_pinned=True)
+    lease = NodeLease()
+    with RayConnection(cluster):
+        try:
+            return node_survey.describe_for(demand, lease.acquire(demand))
+        except ClusterError as error:
+            raise RunFailed(str(error)) from error
+        finally:
+            lease.release()
 
 
 def _hardware_of_cluster(nodes: Sequence[Node]) -> Hardware:

@@ -20,6 +20,7 @@ from actors.cluster.cluster import Cluster
 from actors.cluster.errors import ClusterError
 from actors.cluster.external_systems.system_cluster import SystemCluster
 from actors.cluster.external_systems.system_lifecycle import SYSTEM_ACTORS
+from actors.cluster.inventory import Node, this_node
 from actors.cluster.node_agent import NodeAgents
 from actors.cluster.node_selector import NodeSelector
 from actors.cluster.null_actor import NULL_ACTORS
@@ -104,11 +105,22 @@ class RayBackend:
             cleanup.callback(self._agents.shut_down)
             self._pool.shut_down()
 
+    def survey(self, config: RunConfig) -> list[Node]:
+        """Wait for a run's nodes, and describe all free ones. Raise RunFailed."""
+        if self._connection.is_own:
+            return [this_node()]
+        with noticing_lost_head():
+            self._nodes.prepare([config])
+            try:
+                return self._nodes.survey(config)
+            except ClusterError as error:
+                raise RunFailed(str(error)) from error
+
     def run_all(self, runs: Iterable[RunSpec]) -> Iterator[RunEvent]:
         """Execute runs one at a time, since each needs the machines for itself.
 
-        Only the runs of a duet run together. Other sweeps on the same nodes wait until the last
-        run has ended. A run or duet that loses a node is retried once the node is replaced, and
+        Only the runs of a duet run together. Other sweeps on the same nodes wait until this backend
+        is closed. A run or duet that loses a node is retried once the node is replaced, and
         likewise if another job takes its CPUs. A single run is also retried:
 
         - with twice the dilation, if the machine was too slow for the modelled hosts;
@@ -120,8 +132,7 @@ class RayBackend:
         or if a lost node is not replaced.
         """
         paired = []
-        with noticing_lost_head(), ExitStack() as turn:
-            turn.callback(self._nodes.end_turn)
+        with noticing_lost_head():
             for run in runs:
                 if run.config.pairing == "duet":
                     paired.append(run)

@@ -7,7 +7,7 @@ from functools import cached_property
 from itertools import chain
 from typing import NamedTuple
 
-from actors.cluster import cluster_status, ray_nodes
+from actors.cluster import cluster_status, node_survey, ray_nodes
 from actors.cluster.autoscaler import NodeLease
 from actors.cluster.demand import (
     BusyCpus,
@@ -18,6 +18,7 @@ from actors.cluster.demand import (
     free_part,
     matching_nodes,
 )
+from actors.cluster.inventory import Node
 from actors.cluster.layout import Layout, are_clients_apart, lay_out, nodes_of
 from actors.cluster.node_locks import NodeLocks
 from actors.cluster.node_selector import NodeSelector, parse_for_hosts
@@ -83,7 +84,7 @@ class SweepNodes:
         """The nodes at the end of the last `prepare`."""
 
     def prepare(self, configs: Sequence[RunConfig], *, is_private: bool = False) -> None:
-        """Choose the nodes of runs, and lock them until `end_turn`. Raise ConnectionFailed.
+        """Choose the nodes of runs, and lock them until `release`. Raise ConnectionFailed.
 
         A private Ray cannot grow, and needs no locks.
         """
@@ -151,13 +152,14 @@ class SweepNodes:
         """Return whether a node has begun to drain since the last `prepare`."""
         return bool(self._nodes and self._nodes.keys() & cluster_status.draining_nodes())
 
-    def end_turn(self) -> None:
-        """Let other sweeps use the nodes."""
-        self._locks.release()
+    def survey(self, config: RunConfig) -> list[Node]:
+        """Return the hardware of the nodes that `prepare` found free. Raise ClusterError."""
+        choice = self._choice_for([config])
+        return node_survey.describe_for(choice.demand, free_part(self._nodes, choice.busy_cpus))
 
     def release(self) -> None:
-        """End the turn, and let an autoscaled cluster shrink again."""
-        self.end_turn()
+        """Let other sweeps use the nodes, and an autoscaled cluster shrink again."""
+        self._locks.release()
         self._lease.release()
 
     @cached_property

@@ -29,7 +29,7 @@ def fair_settings(*, can_pin: bool) -> dict[str, Value]:
 
 
 def large_request_bytes(link_mbit_s: float | None) -> int:
-    """Return a request size that should make a link the bottleneck. None is an unknown rate."""
+    """Return a request size that should make a link the bottleneck. Its rate may be unknown."""
     needed_bytes = (link_mbit_s or math.inf) * 1e6 / 8 / _LARGE_REQUESTS_PER_S
     enough = [size for size in _LARGE_REQUEST_SIZES if size >= needed_bytes]
     return min(enough, default=max(_LARGE_REQUEST_SIZES))

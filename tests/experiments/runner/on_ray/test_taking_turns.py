@@ -71,11 +71,13 @@ def test_a_waiting_command_can_be_stopped(waiting: Command, stop) -> None:
 
 
 @pytest.mark.long
-def test_an_open_backend_holds_its_nodes_only_while_it_has_runs(live: RayBackend) -> None:
+def test_a_backend_keeps_its_turn_between_runs_until_it_is_closed(live: RayBackend) -> None:
     nodes = ray_nodes.usable_nodes()
     with RayBackend(sweep="tiny") as backend:  # It shares the Ray of `live`.
-        events = backend.run_all(expand(SUITE))
-        next(events)
+        (run,) = expand(SUITE)
+        (node,) = backend.survey(run.config)
+        assert node.takes_hosts
         assert NodeLocks().rivals(nodes).keys() == nodes.keys()
-        list(events)
-        wait_until(lambda: not NodeLocks().rivals(nodes))
+        list(backend.run_all([run]))
+        assert NodeLocks().rivals(nodes).keys() == nodes.keys()
+    wait_until(lambda: not NodeLocks().rivals(nodes))
