@@ -22,6 +22,8 @@ from dashboards.app.form_links import FormQuery
 from dashboards.app.pages import start_form
 from dashboards.app.result_index import ResultIndex
 from experiments.errors import InputError
+from experiments.jobs.placement_warnings import placement_warnings
+from experiments.suite import load_suite
 from experiments.suite.subjects import QUESTIONS, description_of, suites_by_subject
 from experiments.text import counted_values, format_duration
 
@@ -160,12 +162,14 @@ def _cluster_card(results: ResultIndex, running: Sequence[RunningCommand]) -> It
         for name in tasks.CLUSTER_SUITES
     )
     remark = cluster.why_unavailable or f"It has {cluster.size_text}. Allow up to 20 min."
+    points = [point for name in tasks.CLUSTER_SUITES for point in load_suite(name).points()]
+    warnings = () if cluster.nodes is None else placement_warnings(points, cluster.nodes)
     yield _card(
         "Your cluster",
         "Compare JPaxos and S-Paxos on three of its machines, with the clients on a fourth: first "
         "with the leader's CPU as the bottleneck, then with its link.",
         *map(copyable_command, commands),
-        dmc.Group([button, note(remark)], gap="4px 12px"),
+        dmc.Group([button, note(" ".join([remark, *warnings]))], gap="4px 12px"),
     )
 
 

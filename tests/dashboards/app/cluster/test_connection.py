@@ -206,6 +206,15 @@ def test_the_welcome_submits_both_cluster_suites_into_new_folders(
         assert tasks.task_of_folder(folder.name, root, lab.results.cluster_state).submits_job
 
 
+def test_the_welcome_warns_of_a_cluster_with_too_few_machines(
+    lab: Lab, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    assert "share" not in texts(so_far.results_layout(lab.results, ""))
+    two_nodes = dict([*lab.client.nodes().items()][:2])
+    monkeypatch.setattr(lab.client, "nodes", lambda: two_nodes)
+    wait_until(lambda: "share 2 nodes" in texts(so_far.results_layout(lab.results, "")))
+
+
 @pytest.mark.parametrize("name", tasks.CLUSTER_SUITES)
 @pytest.mark.parametrize("is_job", [False, True])
 def test_a_surveyed_sweep_can_be_resumed(lab: Lab, name: str, is_job: bool) -> None:
