@@ -396,6 +396,15 @@ def read_suite(folder: str | Path) -> dict[str, Any]:
         return upgraded(unless_stated(prefix.decode()) | tomllib.loads(text.decode()))
 
 
+def encode_suite(suite: Suite) -> bytes:
+    """Return the file that `read_suite` reads: a suite with its revision and its digest."""
+    text = suite.to_toml()
+    if suite.revision == REVISION:  # `to_toml` leaves out the default.
+        text = f"revision = {REVISION}\n{text}"
+    content = text.encode()
+    return content + _SUITE_DIGEST_PREFIX + f"{digest(content)}\n".encode()
+
+
 # --- Checksums of the tables of a run -----------------------------------------------------------
 
 
@@ -564,12 +573,7 @@ class ResultsWriter(StoredRuns):
 
     def save_suite(self, suite: Suite) -> None:
         """Write the suite with its digest, and the labels of its protocols."""
-        text = suite.to_toml()
-        if suite.revision == REVISION:  # `to_toml` leaves out the default.
-            text = f"revision = {REVISION}\n{text}"
-        content = text.encode()
-        last_line = _SUITE_DIGEST_PREFIX + f"{digest(content)}\n".encode()
-        replace_file(self.folder / SUITE_FILE, content + last_line)
+        replace_file(self.folder / SUITE_FILE, encode_suite(suite))
         presentations.save(self.folder, _protocol_names(suite))
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:

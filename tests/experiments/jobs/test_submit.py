@@ -18,6 +18,7 @@ from typer.testing import Result
 from experiments.errors import ConnectionFailed, InputError
 from experiments.jobs import dependencies, fetch, submit
 from experiments.jobs.job_file import FolderJobs, read_jobs
+from experiments.runner.preparation import prepare_sweep
 from experiments.runner.sweep import run_all
 from experiments.storage import environment, store
 from experiments.storage.store import ResultsWriter
@@ -135,6 +136,16 @@ def test_the_versions_of_a_real_python_are_read(
 
     monkeypatch.setattr(client, "submit", run)
     assert dependencies.pip_requirements(client, "auto") == []
+
+
+def test_a_resubmitted_sweep_keeps_its_revision_on_the_head(tmp_path: Path) -> None:
+    home, on_head = tmp_path / "home", tmp_path / "head"
+    on_head.mkdir()
+    suite = Suite(name="tiny", repeats=2, base={"duration_s": 0.1, "warmup_s": 0.1})
+    with ResultsWriter(home, suite) as results, FakeBackend() as backend:
+        run_all(suite, expand(suite)[:1], backend=backend, results=results)
+    submit._copy_previous(suite, home, (), on_head)
+    assert prepare_sweep(str(on_head / store.SUITE_FILE), on_head).suite == suite
 
 
 @pytest.mark.system
