@@ -71,7 +71,7 @@ def _features(runs: pd.DataFrame) -> Iterator[_Feature]:
     yield _Feature(cores, [*of_limits, "cores_per_host"])
     # `cpu_model` describes the machine that started the runs, which on a cluster may be no host.
     cpu_ids = runs["host_cpu_id"].where(runs["machines"] > 1)
-    yield _Feature(runs["cpu_model"].where(cpu_ids.isna()), of_nodes)
+    yield _Feature(runs["cpu_model"].mask(runs["machines"] > 1), of_nodes)
     yield _Feature(cpu_ids.map(str, na_action="ignore"), of_nodes, "another CPU model")
     machines = runs["machines"].where(runs["nodes"] > 1).clip(upper=2)
     yield _Feature(machines.map({1: "one machine", 2: "several machines"}), of_nodes)

@@ -52,7 +52,6 @@ def kept_apart(runs: pd.DataFrame) -> list[bool]:
         ({}, {"cpu_model": "Z80"}),
         ({}, CLUSTER),
         (CLUSTER, {"host_cpu_id": 8.0}),
-        (CLUSTER | {"host_cpu_id": math.nan}, {"cpu_model": "Z80"}),
         ({"slow_hosts": "leader link 50%"}, {"link_mbit_s": 25.0}),
         ({}, {"link_mbit_s": 25.0, "request_bytes": 77}),
         ({}, {"link_mbit_s": 25.0, "replicas": 1, "nodes": 1}),
@@ -68,6 +67,10 @@ def test_later_runs_on_other_hardware_are_kept_apart(
 @pytest.mark.parametrize(
     ("before", "after"),
     [
+        (
+            CLUSTER | {"host_cpu_id": math.nan},
+            {"cpu_model": "Z80"},
+        ),  # Another driver of release 1.0.
         (CLUSTER, {"machines": 5.0, "cpu_model": "of a new head", "cores": 64}),
         ({"host_cores": math.nan, "own_node": math.nan, "host_cpu_id": math.nan}, BED),
         ({}, {"link_mbit_s": 5.0, "slow_hosts": "leader link 50%"}),
