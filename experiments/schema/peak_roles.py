@@ -10,6 +10,7 @@ asked for, see `as_asked`. The repeats of a point differ only in seed and length
 
 from collections.abc import Hashable
 from itertools import chain
+from typing import Any
 
 import pandas as pd
 from pandas.api.types import is_numeric_dtype
@@ -34,6 +35,9 @@ BEST = "best"
 
 _LENGTHS = ("warmup_s", "duration_s", "cooldown_s")
 
+_UNLESS_FAIR: dict[str, Any] = {"cores_per_host": 0, "lagging_replicas": "leave_behind"}
+"""The placeholders of the `fair_settings`: the values of external systems and older searches."""
+
 
 def as_asked(table: pd.DataFrame) -> pd.DataFrame:
     """Return runs or points in which each value that Paxoscope has chosen is a placeholder.
@@ -54,14 +58,14 @@ def as_asked(table: pd.DataFrame) -> pd.DataFrame:
         if key in DELAYS:  # The searches of release 0.2.0 left the delays of batches at 0.
             is_chosen |= (tuned != "") & (table[key] == 0)
         placeholder = CHOSEN if is_numeric_dtype(table[key]) else AUTO
-        masked_columns[str(key)] = table[key].mask(is_chosen, placeholder)
+        masked_columns[str(key)] = table[key].mask(is_chosen, _UNLESS_FAIR.get(key, placeholder))
     normal_forms = {text: _normalize_tuned(keys) for text, keys in settings_by_text.items()}
     return table.assign(**masked_columns, peak_role="", tuned=tuned.map(normal_forms))
 
 
 def _normalize_tuned(tuned: list[str]) -> str:
     """Return a normal form of the tuned settings that is the same for all releases."""
-    alphabetical = sorted(key for key in tuned if key not in DELAYS)
+    alphabetical = sorted(key for key in tuned if key not in (*DELAYS, *_UNLESS_FAIR))
     return " ".join(sorted(alphabetical, key=clients_first))
 
 

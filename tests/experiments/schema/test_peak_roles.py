@@ -3,7 +3,7 @@
 import pandas as pd
 import pytest
 
-from experiments.schema.peak_roles import found_by_searches
+from experiments.schema.peak_roles import as_asked, found_by_searches
 from tests.support.results.single_run import row_of
 
 SEARCHED = {"tuned": "clients", "duration_s": 1.0}
@@ -42,3 +42,16 @@ def test_the_best_trial_counts_until_its_peak_has_a_run(
 ) -> None:
     rows = [row_of(name, clients=20, **(SEARCHED | LATER[name])) for name in later]
     assert list(found_by_searches(pd.DataFrame(TRIALS + rows))["run_id"]) == counted
+
+
+def test_a_fair_search_was_asked_for_the_same_as_one_of_release_1_0() -> None:
+    runs = pd.DataFrame(
+        {
+            "tuned": ["clients", "clients cores_per_host lagging_replicas"],
+            "planned": "",
+            "clients": [250, 4000],
+            "cores_per_host": [0, 1],
+            "lagging_replicas": ["leave_behind", "wait"],
+        }
+    )
+    assert len(as_asked(runs).drop_duplicates()) == 1
