@@ -74,7 +74,7 @@ class NodeLocks:
         try:
             calls = [self._create(node_id).holder.remote() for node_id in missing]
             for call in calls:  # This keeps the start of the processes out of the measurement.
-                ray.get(call)
+                ray.get(call, timeout=ANSWER_TIMEOUT_S)
         except ValueError:  # The name is in use.
             self.release()
             return False
