@@ -7,7 +7,7 @@ from ray.exceptions import RayError
 from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
 from actors.cluster.code_version import OTHER_CODE_ADVICE
-from actors.cluster.demand import Demand, Nodes, RayNode, matching_nodes
+from actors.cluster.demand import RayNode
 from actors.cluster.errors import ClusterError
 from actors.cluster.inventory import Node, this_node
 from actors.runtime.host_meter import Interface, host_cores
@@ -33,16 +33,6 @@ def describe(nodes: Mapping[str, RayNode], timeout_s: float = TIMEOUT_S) -> dict
         raise ClusterError(f"a node did not describe itself: {reason}; {advice}") from error
     _described.update(zip(unknown, answers, strict=True))
     return {node_id: _within(_described[node_id], node.cpus) for node_id, node in nodes.items()}
-
-
-def describe_for(demand: Demand, nodes: Nodes) -> list[Node]:
-    """Like `describe`, and mark which nodes take the hosts and the clients of a demand."""
-    for_hosts = matching_nodes(nodes, *demand.hosts)
-    for_clients = matching_nodes(nodes, demand.clients)
-    return [
-        node._replace(takes_hosts=node_id in for_hosts, takes_clients=node_id in for_clients)
-        for node_id, node in describe(nodes).items()
-    ]
 
 
 def _within(node: Node, cpus: int) -> Node:

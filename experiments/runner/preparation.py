@@ -13,6 +13,7 @@ from actors.operating_system import expand_home
 from experiments.analysis.reference_rate import reference_order
 from experiments.analysis.sweep import Sweep
 from experiments.errors import InputError
+from experiments.schema.validity import is_valid
 from experiments.storage import store
 from experiments.storage.notes import update_notes
 from experiments.storage.table_files import ResultsError
@@ -95,7 +96,9 @@ def _with_defaults_of(folder: Path, suite: Suite) -> Suite:
             stored = store.read_suite(folder)
             revision = revision_of(int(stored.get("revision", 0))).continued_by(suite.revision)
             suite = replace(suite, revision=revision)
-            return _with_survey_of(msgspec.convert(stored, Suite), suite)
+            # If no run has succeeded, the user may have repaired the cluster since.
+            if "survey" in stored and is_valid(store.all_runs(folder)).any():
+                return _with_survey_of(msgspec.convert(stored, Suite), suite)
     return suite
 
 

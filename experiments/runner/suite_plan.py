@@ -3,6 +3,7 @@
 import logging
 import math
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from itertools import product
 
 import pandas as pd
 
@@ -88,24 +89,22 @@ def _search_and_measure(suite: Suite, results: ResultsWriter) -> Iterator[Plan]:
 
 
 def _next_round(
-    suite: Suite, steps: Iterable[Sequence[RunConfig]], missing: Sequence[RunSpec]
+    suite: Suite, steps: Sequence[Sequence[RunConfig]], missing: Sequence[RunSpec]
 ) -> list[RunSpec]:
-    """Return the missing runs of the first unfinished step, without those that a precision adds.
+    """Return the missing runs that come next, without those that a precision adds.
 
-    Live runs get one repeat per round, since a correction would discard the others.
+    Simulations run step by step. Live runs get one repeat per round, since a correction would
+    discard the others. After the peaks, each live repeat passes through all steps, because a new
+    repeat restarts the actors.
     """
-    for points in steps:
-        of_step = {
-            run_of(suite, point, repeat).run_id
-            for point in points
-            for repeat in range(suite.repeats)
-        }
-        if runs := [run for run in missing if run.run_id in of_step]:
-            repeat = min(run.repeat for run in runs)
-            return [
-                run for run in runs if run.repeat == repeat or run.config.backend == "simulation"
-            ]
-    return []
+    ranks = {}
+    for step, points in enumerate(steps):
+        for point, repeat in product(points, range(suite.repeats)):
+            turn = 0 if point.backend == "simulation" else repeat
+            ranks[run_of(suite, point, repeat).run_id] = step > 0, turn, step
+    runs = [run for run in missing if run.run_id in ranks]
+    first = min((ranks[run.run_id] for run in runs), default=None)
+    return [run for run in runs if ranks[run.run_id] == first]
 
 
 def placed_runs_of(suite: Suite, stored: StoredRuns) -> pd.DataFrame:

@@ -81,7 +81,7 @@ class Survey(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     """What the nodes allowed when a search began on unmodelled hosts."""
 
     can_pin: bool
-    """Whether each host can have a physical core of its own, with enough left for the clients."""
+    """Whether each host can have a physical core of its own, with one left for the clients."""
     client_actors_max: Annotated[int, msgspec.Meta(ge=1)]
     """How many client actors have a core each."""
     link_mbit_s: Annotated[float, msgspec.Meta(ge=0)] = 0.0

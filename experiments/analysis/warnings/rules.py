@@ -431,7 +431,7 @@ _ABOUT_THE_LOAD = {
         "of overload.",
         finds=lambda runs: runs["ends_curve"],
         message="The hosts did not sustain {arrival_rate_rps:,.0f} requests/s in an open loop, so "
-        "the latency curve ends below that rate",
+        "latency has no steady value there",
         manual_fix="Plan with the highest rate that has a latency.",
         concerns=("latency",),
         severity="note",

@@ -1,19 +1,16 @@
 """The real hosts of a measurement, and how many of them fit on some machines."""
 
 import math
+from collections import Counter
 from collections.abc import Sequence
 from enum import StrEnum
+from itertools import cycle, islice
+from typing import NamedTuple, Self
 
 import msgspec
 
-from actors.cluster.inventory import Node
-from experiments.runner.planning.fairness import (
-    WorstLayout,
-    client_cores,
-    cores_needed,
-    machine_cores,
-    slowest_link_mbit_s,
-)
+from actors.cluster.inventory import Node, client_nodes
+from experiments.runner.planning.fairness import machine_cores, slowest_link_mbit_s, usable_cores
 from experiments.testbed import cgroups
 
 HOST_COUNTS = (3, 5, 7, 9, 11)
@@ -94,6 +91,19 @@ class Hardware(msgspec.Struct, frozen=True, kw_only=True):
         return [name for name in fields if getattr(self, name) != getattr(other, name)]
 
 
+def client_cores(hosts: int) -> int:
+    """Return the cores that clients need to saturate S-Paxos on hosts with one core each.
+
+    They use about 2 cores for 3 hosts, and 3.3 for 7. The rest is for Ray and the command.
+    """
+    return hosts // 2 + 2
+
+
+def cores_needed(hosts: int) -> int:
+    """Return the cores that hosts with one core each, and their clients, need together."""
+    return hosts + client_cores(hosts)
+
+
 def on_nodes(nodes: Sequence[Node], setup: Setup) -> Hardware | None:
     """Return the most hosts that fit on some nodes, or None if fewer than three do.
 
@@ -104,7 +114,7 @@ def on_nodes(nodes: Sequence[Node], setup: Setup) -> Hardware | None:
     if not for_hosts:
         return None
     host_cores = min(1.0, *(node.cores for node in for_hosts))
-    layouts = {hosts: WorstLayout.of(hosts, host_cores, nodes) for hosts in HOST_COUNTS}
+    layouts = {hosts: _Layout.of(hosts, host_cores, nodes) for hosts in HOST_COUNTS}
     fitting = [hosts for hosts, layout in layouts.items() if layout.fits]
     if not fitting:
         return None
@@ -159,3 +169,39 @@ def on_test_bed(machine: Node, slowness: float) -> Hardware | None:
 def are_too_small(host_cores: float, slowness: float) -> bool:
     """Return whether idle overhead takes enough of a host's quota to bias a speedup."""
     return host_cores < QUOTA_MIN * slowness
+
+
+class _Layout(NamedTuple):
+    """The worst-case placement of some hosts and their clients."""
+
+    fits: bool
+    is_apart: bool
+    """Whether no host shares its node with another, or with clients."""
+    cores_apart: float
+    """The cores for clients on nodes without hosts; 0 if hosts share nodes with each other."""
+
+    @classmethod
+    def of(cls, hosts: int, host_cores: float, nodes: Sequence[Node]) -> Self:
+        """Lay out hosts with `host_cores` each. At least one node must take hosts."""
+        # Ray spreads the hosts evenly. Assume that it first takes the nodes that clients need most.
+        for_hosts = [index for index, node in enumerate(nodes) if node.takes_hosts]
+        for_hosts.sort(key=lambda index: -nodes[index].takes_clients * nodes[index].cores)
+        hosts_on = Counter(islice(cycle(for_hosts), hosts))
+        hosts_per_node = max(hosts_on.values())
+        room_cores = min(nodes[index].with_equal_cores().cores for index in for_hosts)
+        spare_cores = {
+            index: node.cores - host_cores * hosts_on[index]
+            for index, node in enumerate(nodes)
+            if node.takes_clients
+        }
+        needed_cores = host_cores * client_cores(hosts)
+        for_clients = client_nodes(spare_cores, hosts_on, needed_cores)
+        is_apart = hosts_per_node == 1 and for_clients.isdisjoint(hosts_on)
+        fits = (
+            host_cores * cores_needed(hosts) <= usable_cores(nodes)
+            and host_cores * hosts_per_node <= room_cores
+            and sum(spare_cores[index] for index in for_clients) >= needed_cores
+            and (is_apart or host_cores == 1)  # Only whole cores can be pinned.
+        )
+        cores_apart = sum(cores for index, cores in spare_cores.items() if index not in hosts_on)
+        return cls(fits, is_apart, cores_apart if hosts_per_node == 1 else 0.0)

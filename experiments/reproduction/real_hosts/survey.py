@@ -13,12 +13,11 @@ from experiments.errors import InputError, RunFailed
 from experiments.reproduction.real_hosts import hardware
 from experiments.reproduction.real_hosts.hardware import HOST_COUNTS, Hardware, Setup
 from experiments.runner.on_ray.ray_address import find_cluster
-from experiments.runner.planning.fairness import client_cores, cores_needed
 from experiments.runner.progress.machine_pace import least_slowness
 from experiments.suite.run_config import RunConfig
 from experiments.testbed import cgroups, network
 
-_CORES_MIN = cores_needed(min(HOST_COUNTS))
+_CORES_MIN = hardware.cores_needed(min(HOST_COUNTS))
 
 
 def find_hardware(address: str | None, hosts: int = max(HOST_COUNTS)) -> Hardware:
@@ -41,15 +40,23 @@ def nodes_of_cluster(cluster: str, hosts: int) -> list[Node]:
 
     for_hosts = NodeSelector.parse(RunConfig().host_labels)
     for_clients = NodeSelector.parse(RunConfig().client_labels)
-    demand = Demand((for_hosts,) * hosts, for_clients, client_cores(hosts), is_pinned=True)
+    demand = Demand((for_hosts,) * hosts, for_clients, hardware.client_cores(hosts), is_pinned=True)
     lease = NodeLease()
     with RayConnection(cluster):
         try:
-            return node_survey.describe_for(demand, lease.acquire(demand))
+            listed = lease.acquire(demand)
+            nodes = node_survey.describe(listed)
         except ClusterError as error:
             raise RunFailed(str(error)) from error
         finally:
             lease.release()
+    return [
+        node._replace(
+            takes_hosts=for_hosts.matches(listed[node_id].labels),
+            takes_clients=for_clients.matches(listed[node_id].labels),
+        )
+        for node_id, node in nodes.items()
+    ]
 
 
 def _hardware_of_cluster(nodes: Sequence[Node]) -> Hardware:
@@ -66,7 +73,7 @@ def _hardware_of_cluster(nodes: Sequence[Node]) -> Hardware:
         raise InputError(
             f"the cluster is too small to measure: host nodes have {for_hosts}, and client nodes "
             f"{for_clients}, on {machines}; 3 hosts need a physical core each, and their clients "
-            f"{client_cores(3)} more (proportionally less with a CPU quota)"
+            f"{hardware.client_cores(3)} more (proportionally less with a CPU quota)"
         )
     return found
 

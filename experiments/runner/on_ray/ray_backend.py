@@ -106,7 +106,7 @@ class RayBackend:
             self._pool.shut_down()
 
     def survey(self, config: RunConfig) -> list[Node]:
-        """Wait for a run's nodes, and describe all free ones. Raise RunFailed."""
+        """Wait for a run's nodes and describe them; return none if that is impossible."""
         if self._connection.is_own:
             return [this_node()]
         with noticing_lost_head():
@@ -114,7 +114,8 @@ class RayBackend:
             try:
                 return self._nodes.survey(config)
             except ClusterError as error:
-                raise RunFailed(str(error)) from error
+                _log.warning("The hosts will not be pinned, because %s", error)
+                return []
 
     def run_all(self, runs: Iterable[RunSpec]) -> Iterator[RunEvent]:
         """Execute runs one at a time, since each needs the machines for itself.

@@ -153,9 +153,21 @@ class SweepNodes:
         return bool(self._nodes and self._nodes.keys() & cluster_status.draining_nodes())
 
     def survey(self, config: RunConfig) -> list[Node]:
-        """Return the hardware of the nodes that `prepare` found free. Raise ClusterError."""
+        """Describe the nodes that `prepare` chose, and any that further client actors would get.
+
+        Return none if the run does not fit. Raise ClusterError.
+        """
         choice = self._choice_for([config])
-        return node_survey.describe_for(choice.demand, free_part(self._nodes, choice.busy_cpus))
+        if not choice.layouts:
+            return []
+        (layout,) = choice.layouts
+        free = free_part(self._nodes, choice.busy_cpus)
+        for_clients = {*layout.clients} | matching_nodes(free, choice.demand.clients) - layout.nodes
+        used = {name: free[name] for name in sorted(layout.nodes | for_clients)}
+        return [
+            node._replace(takes_hosts=name in layout.hosts, takes_clients=name in for_clients)
+            for name, node in node_survey.describe(used).items()
+        ]
 
     def release(self) -> None:
         """Let other sweeps use the nodes, and an autoscaled cluster shrink again."""

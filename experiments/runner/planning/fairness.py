@@ -3,17 +3,15 @@
 - Hosts get a core each, because S-Paxos has two processes per host, and JPaxos one.
 - A peak waits for lagging replicas. TCP shares a full uplink unevenly, and a quorum that ran ahead
   would inflate the peak.
-- Clients run apart from the hosts, whose links and cores they would otherwise share.
+- Clients run apart from the hosts (`actors.cluster.layout`), with at most an actor per core.
 - Large requests are sized to fill the link. Otherwise a fast link would measure only Python.
 """
 
 import math
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
-from itertools import cycle, islice
-from typing import NamedTuple, Self
 
-from actors.cluster.inventory import Node, client_nodes
+from actors.cluster.inventory import Node
 from experiments.suite.definition import Survey
 from experiments.suite.run_config import Value
 
@@ -42,68 +40,21 @@ def slowest_link_mbit_s(nodes: Iterable[Node]) -> float | None:
 
 
 def survey_of(nodes: Sequence[Node], hosts: int) -> Survey:
-    """Return what some nodes allow for a number of hosts."""
-    if not any(node.takes_hosts for node in nodes):  # The first run will say so.
+    """Return what some hosts and their clients can have on the nodes that they will use."""
+    for_hosts = [node for node in nodes if node.takes_hosts]
+    if not for_hosts:
         return Survey(can_pin=False, client_actors_max=1)
-    layout = WorstLayout.of(hosts, 1.0, nodes)
-    return Survey(
-        can_pin=layout.fits and all(node.can_pin for node in nodes),
-        client_actors_max=max(1, math.floor(layout.cores_apart or layout.spare_cores)),
-        link_mbit_s=slowest_link_mbit_s(nodes) or 0.0,
+    hosts_per_node = math.ceil(hosts / len(for_hosts))
+    for_clients = [node for node in nodes if node.takes_clients]
+    spare_cores = sum(
+        max(0, node.cores - hosts_per_node * node.takes_hosts) for node in for_clients
     )
-
-
-def client_cores(hosts: int) -> int:
-    """Return the cores that clients need to saturate S-Paxos on hosts with one core each.
-
-    They use about 2 cores for 3 hosts, and 3.3 for 7. The rest is for Ray and the command.
-    """
-    return hosts // 2 + 2
-
-
-def cores_needed(hosts: int) -> int:
-    """Return the cores that hosts with one core each, and their clients, need together."""
-    return hosts + client_cores(hosts)
-
-
-class WorstLayout(NamedTuple):
-    """The worst-case placement of some hosts and their clients."""
-
-    fits: bool
-    is_apart: bool
-    """Whether no host shares its node with another, or with clients."""
-    cores_apart: float
-    """The cores for clients on nodes without hosts; 0 if hosts share nodes with each other."""
-
-    spare_cores: float
-    """The cores that the hosts leave for clients on all nodes."""
-
-    @classmethod
-    def of(cls, hosts: int, host_cores: float, nodes: Sequence[Node]) -> Self:
-        """Lay out hosts with `host_cores` each. At least one node must take hosts."""
-        # Ray spreads the hosts evenly. Assume that it first takes the nodes that clients need most.
-        for_hosts = [index for index, node in enumerate(nodes) if node.takes_hosts]
-        for_hosts.sort(key=lambda index: -nodes[index].takes_clients * nodes[index].cores)
-        hosts_on = Counter(islice(cycle(for_hosts), hosts))
-        hosts_per_node = max(hosts_on.values())
-        room_cores = min(nodes[index].with_equal_cores().cores for index in for_hosts)
-        spare_cores = {
-            index: node.cores - host_cores * hosts_on[index]
-            for index, node in enumerate(nodes)
-            if node.takes_clients
-        }
-        needed_cores = host_cores * client_cores(hosts)
-        for_clients = client_nodes(spare_cores, hosts_on, needed_cores)
-        is_apart = hosts_per_node == 1 and for_clients.isdisjoint(hosts_on)
-        fits = (
-            host_cores * cores_needed(hosts) <= _usable_cores(nodes)
-            and host_cores * hosts_per_node <= room_cores
-            and sum(spare_cores[index] for index in for_clients) >= needed_cores
-            and (is_apart or host_cores == 1)  # Only whole cores can be pinned.
-        )
-        cores_apart = sum(cores for index, cores in spare_cores.items() if index not in hosts_on)
-        all_spare = sum(max(0.0, cores) for cores in spare_cores.values())
-        return cls(fits, is_apart, cores_apart if hosts_per_node == 1 else 0.0, all_spare)
+    can_pin = (
+        all(node.can_pin for node in nodes)
+        and all(node.with_equal_cores().cores >= hosts_per_node for node in for_hosts)
+        and min(spare_cores, usable_cores(nodes) - hosts) >= 1
+    )
+    return Survey(can_pin, max(1, math.floor(spare_cores)), slowest_link_mbit_s(nodes) or 0.0)
 
 
 def machine_cores(nodes: Iterable[Node]) -> int:
@@ -111,7 +62,7 @@ def machine_cores(nodes: Iterable[Node]) -> int:
     return len({(node.machine, core) for node in nodes for core in node.core_ids})
 
 
-def _usable_cores(nodes: Iterable[Node]) -> float:
+def usable_cores(nodes: Iterable[Node]) -> float:
     """Return the cores that nodes can keep busy together. Those of one machine share its cores."""
     by_machine: defaultdict[str, list[Node]] = defaultdict(list)
     for node in nodes:

@@ -136,8 +136,8 @@ REAL_TRIAL_SHARE = 0.4
 REAL_BURSTS = 12
 """`MEASURED_BURSTS` on real hosts, whose noise would hide a finer resolution."""
 
-REAL_PEAK_DURATION_S = 5.0
-"""A peak on real hosts is measured for at least this long, which evens out brief disturbances."""
+REAL_POINT_DURATION_S = 5.0
+"""A peak or a rate on real hosts is measured for at least this long, to even out brief stalls."""
 
 REAL_WARMUP_S_MIN = 1.0
 """The shortest warm-up on Ray, where processes are slow at first."""

@@ -68,11 +68,13 @@ def at_rate(peak: RunConfig, peak_rps: float, rate_rps: float) -> RunConfig:
     return sizing.change(config, {**pool, **_times_s(config, peak_rps, latency_s)})
 
 
-def with_windows_near_peak(config: RunConfig, peak: RunConfig, peak_rps: float) -> RunConfig:
-    """Give an open loop near the peak the peak's windows, which are known to sustain its rate.
+def on_real_hosts(config: RunConfig, peak: RunConfig, peak_rps: float) -> RunConfig:
+    """Adapt an open loop of `at_rate` to hosts whose links and speed the planner does not know.
 
-    Pilots know neither the links nor the speed of unmodelled hosts.
+    Near the peak, it gets the peak's windows, which are known to sustain its rate.
     """
+    duration_s = max(config.duration_s, margins.REAL_POINT_DURATION_S)
+    config = Sizing(peak, peak.tuned.split()).change(config, {"duration_s": duration_s})
     if config.arrival_rate_rps < NEAR_PEAK_SHARE * peak_rps:
         return config
     return replace(config, planned="", **{key: getattr(peak, key) for key in WINDOWS})

@@ -133,7 +133,7 @@ class Sizing:
             warmup_s *= margins.REAL_TRIAL_SHARE
             duration_s *= margins.REAL_TRIAL_SHARE
         elif self.checks_real_hosts and config.peak_role == AT:
-            duration_s = max(duration_s, margins.REAL_PEAK_DURATION_S)
+            duration_s = max(duration_s, margins.REAL_POINT_DURATION_S)
         warmup_s += filling_requests(config) / rate_rps
         is_simulated = config.backend == "simulation"
         shortest_s = BIN_S if is_simulated else margins.REAL_WARMUP_S_MIN

@@ -1,8 +1,8 @@
 """The plan of `load = "auto"`: find each peak, then offer all protocols the same request rates.
 
 The steps are the peaks, the reference rate, and the other rates in ascending order. A protocol's
-curve ends at its first overload. The rates are a function of the first run at each peak, so they
-stay the same when the suite resumes, or gets more repeats.
+curve ends at its first overload. The rates are a function of the earliest run at each peak, so they
+stay the same when the suite resumes or gets more repeats, unless one of these corrects the peak.
 """
 
 import math
@@ -84,14 +84,14 @@ class EqualLoadPlan(PeakPlan):
 def _up_to_overload(
     search: Search, peak_rps: float, rates_rps: Sequence[float]
 ) -> Iterator[RunConfig]:
-    """Yield the open loop at each ascending rate, until one is overloaded or above the peak."""
+    """Yield the open loop at each ascending rate, until a first repeat is overloaded."""
     repeats_rps = [row["throughput_rps"] for row in search.valid_rows(search.peak)]
     shown_peak_rps = statistics.median(repeats_rps or [math.inf])
     for rate_rps in rates_rps:
         if rate_rps > shown_peak_rps:  # The first repeat of the peak was an outlier.
             return
         yield (point := search.at_rate(peak_rps, rate_rps))
-        if any(row["overloaded"] > 0 for row in search.valid_rows(point)):
+        if any(row["overloaded"] > 0 for row in search.valid_rows(point)[:1]):
             return
 
 

@@ -16,6 +16,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import lru_cache
 from itertools import chain
+from operator import itemgetter
 
 from msgspec.structs import asdict, replace
 
@@ -107,12 +108,12 @@ class Search:
 
     @property
     def peak_rps(self) -> float:
-        """The throughput of the first run at the peak, or else of the best trial; maybe nan.
+        """The throughput of the earliest run at the peak, or else of the best trial; maybe nan.
 
         The best of several short trials is biased upwards. Further repeats do not count, so that
         adding some changes no rate.
         """
-        confirmed = next(self._corrections.valid_rows(self.peak), None)
+        confirmed = min(self.valid_rows(self.peak), key=itemgetter("started_at"), default=None)
         return (confirmed and confirmed["throughput_rps"]) or best_rps(self.trials)
 
     def valid_rows(self, point: RunConfig) -> list[Run]:

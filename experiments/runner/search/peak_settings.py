@@ -212,7 +212,7 @@ class PeakSettings:
         """Return the settings of an open loop with the design of the peak."""
         config = rates.at_rate(peak, peak_rps, rate_rps)
         if self._sizing.checks_real_hosts:
-            config = rates.with_windows_near_peak(config, peak, peak_rps)
+            config = rates.on_real_hosts(config, peak, peak_rps)
         return self._lengthen(config) if is_precise else config
 
     def corrected(self, config: RunConfig, change: Change) -> RunConfig | None:

@@ -7,20 +7,25 @@ from experiments.suite.definition import Survey
 from tests.experiments.reproduction.real_hosts.made_up import machines
 
 
+def cluster(host_cores: int, client_cores: int, **of_hosts: float):
+    hosts = [node._replace(**of_hosts) for node in machines(3, host_cores, takes_clients=False)]
+    return [*hosts, machines(4, client_cores, takes_hosts=False)[3]]
+
+
 @pytest.mark.parametrize(
     ("nodes", "survey"),
     [
-        pytest.param(machines(4, 4), Survey(True, 4), id="a fourth machine"),
-        pytest.param(machines(3, 2), Survey(True, 3), id="clients beside the hosts"),
+        pytest.param(cluster(2, client_cores=16), Survey(True, 16), id="a fourth machine"),
+        pytest.param(
+            [*machines(3, 8, takes_clients=False)[:2], machines(3, 8)[2]],
+            Survey(True, 7),
+            id="clients beside a host",
+        ),
         pytest.param(machines(1, 8), Survey(True, 5), id="a workstation"),
         pytest.param(machines(1, 2), Survey(False, 1), id="a small laptop"),
         pytest.param(machines(1, 8, can_pin=False), Survey(False, 5), id="macOS"),
-        pytest.param(
-            [node._replace(quota_cores=0.25) for node in machines(4, 4)],
-            Survey(False, 1),
-            id="a quota",
-        ),
-        pytest.param(machines(4, 4, takes_hosts=False), Survey(False, 1), id="no node for hosts"),
+        pytest.param(cluster(4, 2, quota_cores=0.25), Survey(False, 2), id="a quota"),
+        pytest.param([], Survey(False, 1), id="a run that does not fit"),
     ],
 )
 def test_hosts_are_pinned_only_if_each_gets_a_core(nodes, survey: Survey) -> None:

@@ -2,6 +2,7 @@
 
 from itertools import groupby
 
+import numpy as np
 import pytest
 
 from experiments.metrics.run_result import RunResult
@@ -18,9 +19,10 @@ def test_the_protocols_take_turns_in_each_step(hosts) -> None:
     results = hosts.run(repeats=2)
     steps = [role for role, _ in groupby(config.peak_role for config in hosts.ran)]
     assert steps == ["trial", "at", "rate"]
-    assert rates_rps(hosts) == sorted(rates_rps(hosts))
-    own_rates = 3 * 2  # S-Paxos has three further rates, each with two repeats.
-    protocols = [config.protocol for config in hosts.ran[:-own_rates]]
+    first_pass, second_pass = np.array_split(rates_rps(hosts), 2)
+    assert list(first_pass) == list(second_pass) == sorted(first_pass)
+    own_rates = 3  # S-Paxos has three further rates.
+    protocols = [config.protocol for config in hosts.ran[: -len(second_pass) - own_rates]]
     assert all(one != other for one, other in zip(protocols[::2], protocols[1::2], strict=True))
     assert list(results.table()["throughput_rps"]) == pytest.approx([*PEAKS_RPS.values()], rel=0.1)
 

@@ -2,11 +2,13 @@
 
 import pytest
 
+from experiments.metrics.run_result import RunResult
 from experiments.runner.preparation import prepare_sweep
 from experiments.runner.search.equal_load import EqualLoadPlan
 from experiments.runner.search.peak_search import PeakPlan
 from experiments.storage import store
 from experiments.suite import parse
+from tests.support.fake_real_hosts import served
 
 QUICK = {"protocol": "jpaxos", "repeats": 1, "arrival_rate_rps": 1000}
 PINNED = {"survey": {"can_pin": True, "client_actors_max": 4}}
@@ -65,3 +67,14 @@ def test_a_folder_keeps_its_request_size_and_its_pinning(hosts) -> None:
 def test_a_request_size_of_the_user_wins(hosts) -> None:
     hosts.run("leader_link", **QUICK, request_bytes=500)
     assert {each.request_bytes for each in hosts.ran} == {500}
+
+
+@pytest.mark.system
+def test_a_folder_without_a_valid_run_is_surveyed_again(hosts) -> None:
+    repaired = hosts.node._replace(link_mbit_s=100.0)
+    hosts.node = repaired._replace(takes_hosts=False)
+    hosts.behave = lambda _: RunResult.failed("no node matches")
+    assert not hosts.run("leader_link", **QUICK)
+    hosts.node, hosts.behave = repaired, served
+    hosts.run("leader_link", **QUICK)
+    assert {(each.request_bytes, each.cores_per_host) for each in hosts.ran} == {(4096, 1)}
