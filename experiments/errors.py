@@ -48,6 +48,10 @@ class InputError(OneLine, ValueError):
     exit_code = EXIT_USAGE
 
 
+class NotOnHeadError(InputError):
+    """A cluster's head does not know a job or a file. It forgets all jobs when it restarts."""
+
+
 class ArgumentError(InputError):
     """A function argument is invalid.
 

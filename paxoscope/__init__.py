@@ -28,6 +28,7 @@ if TYPE_CHECKING:
         ExportFailed as ExportFailed,
         InputError as InputError,
         Interrupted as Interrupted,
+        NotOnHeadError as NotOnHeadError,
         RunFailed as RunFailed,
         Terminated as Terminated,
         WorkerLost as WorkerLost,

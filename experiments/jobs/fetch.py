@@ -8,10 +8,10 @@ from pathlib import Path
 
 from ray.job_submission import JobDetails
 
-from experiments.errors import EXIT_FAILED
+from experiments.errors import EXIT_FAILED, NotOnHeadError
 from experiments.jobs import job_file
 from experiments.jobs.head_folder import recover_job
-from experiments.jobs.job_client import POLL_S, NotFoundError, RayJobClient, exit_code
+from experiments.jobs.job_client import POLL_S, RayJobClient, exit_code
 from experiments.jobs.job_results import results_of
 from experiments.jobs.mirror import JobMirror, missing_results, record_download
 from experiments.jobs.run_download import Download
@@ -34,7 +34,7 @@ def attach(job_id: str, address: str, out: Path | None, on_results: OnResults | 
     """
     try:
         return _attach(job_id, address, out, on_results)
-    except NotFoundError:
+    except NotOnHeadError:
         fetch(job_id, address, out, on_results)
         return EXIT_FAILED
 
@@ -70,7 +70,7 @@ def fetch(job_id: str, address: str, out: Path | None, on_results: OnResults | N
     client = RayJobClient(address)
     try:
         job = client.job(job_id)
-    except NotFoundError:
+    except NotOnHeadError:
         job = recover_job(client, job_id)
         print(f"{job_id}: the head has restarted, but has kept the results")
     folder = out or results_of(job, client).default_folder

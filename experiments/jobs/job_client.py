@@ -23,7 +23,13 @@ from ray.job_submission import JobDetails, JobStatus, JobSubmissionClient
 from requests.utils import get_environ_proxies, select_proxy
 
 from actors.cluster.demand import Nodes, RayNode
-from experiments.errors import EXIT_FAILED, EXIT_TERMINATED, ConnectionFailed, InputError
+from experiments.errors import (
+    EXIT_FAILED,
+    EXIT_TERMINATED,
+    ConnectionFailed,
+    InputError,
+    NotOnHeadError,
+)
 from experiments.runner.on_ray import ray_internals
 from experiments.runner.on_ray.ray_connection import TOKEN_HINT
 
@@ -53,10 +59,6 @@ _OUTAGES = (
     http.HTTPStatus.GATEWAY_TIMEOUT,
 )
 """The statuses with which a gateway reports a lost connection, or a head reports overload."""
-
-
-class NotFoundError(InputError):
-    """The head does not know what a request names. It forgets all jobs when it restarts."""
 
 
 class RayJobClient:
@@ -208,7 +210,9 @@ class RayJobClient:
         if response.status_code >= http.HTTPStatus.INTERNAL_SERVER_ERROR:
             raise ConnectionFailed(f"{self._address_for_errors}: internal error: {reason}")
         is_unknown = response.status_code == http.HTTPStatus.NOT_FOUND
-        raise (NotFoundError if is_unknown else InputError)(f"{self._address_for_errors}: {reason}")
+        raise (NotOnHeadError if is_unknown else InputError)(
+            f"{self._address_for_errors}: {reason}"
+        )
 
     def _send_for_ray(self, method: str, path: str, **options: Any) -> requests.Response:
         """Send a request of Ray's own client, which asks whether the head has a package."""

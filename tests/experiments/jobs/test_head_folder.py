@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 from ray.job_submission import JobDetails
 
+from experiments.errors import NotOnHeadError
 from experiments.jobs import fetch, head_folder
-from experiments.jobs.job_client import NotFoundError
 from experiments.jobs.job_file import FolderJobs, read_jobs
 from experiments.storage import progress_file, store
 from experiments.storage.completeness import is_finished
@@ -32,7 +32,7 @@ def kept(client: FakeClient, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
 
     def job(job_id: str) -> JobDetails:
         if job_id == JOB:
-            raise NotFoundError("does not exist")
+            raise NotOnHeadError("does not exist")
         return known_job(job_id)
 
     def run(job_id: str, entrypoint: str, *_: Any) -> None:
