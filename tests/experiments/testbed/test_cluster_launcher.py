@@ -191,7 +191,7 @@ def _lend_packages(environment: Path) -> None:
 
 
 def _announced_addresses(output: str) -> list[str]:
-    (line,) = [line for line in output.splitlines() if "will talk over" in line]
+    (line,) = {line for line in output.splitlines() if "will talk over" in line}  # Of each sweep.
     return re.findall(r"\d+(?:\.\d+){3}", line)
 
 
