@@ -144,5 +144,32 @@ class OpenLoop:
         return start, stop if first_busy < 0 else first_busy
 
 
+class OpenLoopAfterLoading(OpenLoop):
+    """An open loop that begins once its clients have loaded the store.
+
+    `loading` is the number of loading requests of each client. They are sent at up to `rate_rps`.
+    Loading may be slower than that, and the arrivals that queue up meanwhile are dropped.
+    """
+
+    def __init__(
+        self, rate_rps: float, rng: np.random.Generator, tick_s: float, loading: NDArray[np.int64]
+    ) -> None:
+        super().__init__(rate_rps, rng, tick_s)
+        self._releases_left = loading + 1  # `start` releases each client once.
+        self._loading_count = len(loading)
+
+    def release(self, clients: U32s) -> None:
+        """Hold back the clients that have finished loading, until the last one has."""
+        if self._loading_count:
+            positions = clients - self._clients[:1]
+            self._releases_left[positions] -= 1
+            still_loading = clients[self._releases_left[positions] > 0]
+            self._loading_count -= len(clients) - len(still_loading)
+            clients = still_loading if self._loading_count else self._clients
+            if not self._loading_count:
+                self._arrivals, self._arrived = self._arrivals[self._arrived :], 0
+        super().release(clients)
+
+
 ArrivalProcess = ClosedLoop | OpenLoop
 """Call `take_ready` after each `release`, and at `next_arrival_at`. Times are in seconds."""

@@ -16,7 +16,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from actors.protocols.clients.answer_log import NO_ANSWERS, AnswerLog, Answers
-from actors.protocols.clients.arrivals import ArrivalProcess, ClosedLoop, Floats, OpenLoop
+from actors.protocols.clients.arrivals import (
+    ArrivalProcess,
+    ClosedLoop,
+    Floats,
+    OpenLoop,
+    OpenLoopAfterLoading,
+)
 from actors.protocols.clients.latency_histogram import LatencyTable, LatencyTimeline
 from actors.protocols.clients.loading import loading_requests
 from actors.protocols.clients.operation_latency import OperationLatencies, operation_latencies
@@ -53,13 +59,21 @@ def drain_timeout_s(config: WorkloadConfig) -> float:
     return 10.0 + 2 * config.client_timeout_ms / 1e3
 
 
-def make_arrival_process(config: WorkloadConfig, client_actor: int) -> ArrivalProcess:
-    """Return the arrival process of a client actor, with its share of the load."""
+def make_arrival_process(
+    config: WorkloadConfig, client_actor: int, loading: NDArray[np.int64] | None = None
+) -> ArrivalProcess:
+    """Return the arrival process of a client actor, with its share of the load.
+
+    `loading` is the number of requests with which each of its clients loads the store.
+    """
     if not config.arrival_rate_rps:
         return ClosedLoop()
     rng = np.random.default_rng((config.seed, client_actor))
     share = len(client_range(config, client_actor)) / config.clients
-    return OpenLoop(config.arrival_rate_rps * share, rng, config.arrival_tick_ms / 1e3)
+    rate_rps, tick_s = config.arrival_rate_rps * share, config.arrival_tick_ms / 1e3
+    if loading is None or not loading.any():
+        return OpenLoop(rate_rps, rng, tick_s)
+    return OpenLoopAfterLoading(rate_rps, rng, tick_s, loading)
 
 
 class Load(ABC):
@@ -77,7 +91,11 @@ class Load(ABC):
         share = client_range(config, client_actor)
         self._share = slice(share.start, share.stop)
         self._ids: U32s = np.arange(share.start, share.stop, dtype=U32)
-        self._arrival_process = make_arrival_process(config, client_actor)
+        # Client c sends the loading requests c, c + clients, c + 2 * clients, ... So it sends
+        # (loading requests - c) / clients of them, rounded up.
+        from_first = loading_requests(workload) - self._ids.astype(np.int64)
+        self._loading = np.maximum(0, -(-from_first // config.clients))
+        self._arrival_process = make_arrival_process(config, client_actor, self._loading)
         self._abandoned_since: list[float] = []  # When the requests arrived that were given up.
         self._answers_by_host = [0] * config.replicas
 
@@ -104,10 +122,7 @@ class Load(ABC):
 
         The first requests of some workloads load the store: they insert its initial keys.
         """
-        # Client c sends the loading requests c, c + clients, c + 2 * clients, ... So it sends
-        # (loading requests - c) / clients of them, rounded up.
-        from_first = loading_requests(self._workload) - self._ids.astype(np.int64)
-        needed = np.maximum(0, -(-from_first // self._config.clients))
+        needed = self._loading
         answered = np.minimum(self.completed_per_client(), needed)
         return float(answered.sum() / needed.sum()) if needed.any() else 1.0
 

@@ -137,10 +137,10 @@ def times_under_load_s(config: RunConfig, latency_s: float) -> tuple[float, floa
 
 
 def loading_s(config: RunConfig) -> float:
-    """Return the time until the clients have loaded their store, and its queue is gone.
+    """Return a time in which the clients load their store, and the queues then settle.
 
     Loading writes whole records through the log, which may cost far more than the later requests.
-    Those requests queue up meanwhile, and only the spare capacity works them off.
+    Queues settle the more slowly, the less capacity is spare.
     """
     if config.service != "kv":
         return 0.0

@@ -3,7 +3,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from actors.protocols.clients.arrivals import PREFETCH, ClosedLoop, OpenLoop
+from actors.protocols.clients.arrivals import PREFETCH, ClosedLoop, OpenLoop, OpenLoopAfterLoading
 from actors.protocols.request_batch import U32, U32s
 
 TICK_S = 0.000_05
@@ -146,3 +146,17 @@ def test_arrival_times_do_not_depend_on_the_backlog() -> None:
     sent = [keeping_up.take_ready(now).since for now in range(41)]
     overloaded.take_ready(40.0)
     assert np.array_equal(np.hstack(sent), overloaded.queued_since)
+
+
+def test_arrivals_begin_when_the_last_client_has_loaded_the_store() -> None:
+    loop = OpenLoopAfterLoading(1000.0, np.random.default_rng(1), TICK_S, np.array([2, 1, 0]))
+    loop.start(clients(4, 5, 6), 0.0)
+    assert loop.take_ready(1.0).clients.tolist() == [4, 5]
+    loop.release(clients(5, 4))
+    assert loop.take_ready(2.0).clients.tolist() == [4]
+    loop.take_ready(3.0)
+    loop.release(clients(4))
+    assert not loop.queued_requests
+    due = loop.take_ready(4.0)
+    assert {*due.clients.tolist()} == {4, 5, 6}
+    assert due.since.min() > 3.0
