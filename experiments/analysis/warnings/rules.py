@@ -401,8 +401,17 @@ _ABOUT_THE_LOAD = {
         finds=lambda runs: runs["is_cut_short"],
         message="The load ended with {unanswered:,.0f} {unanswered:request|requests} unanswered, "
         "so p{lower_bound_percentile.min:g} and higher percentiles are lower bounds",
-        manual_fix="Make sure that the fault ends.",
-        fix_recipe=_run_longer(lambda runs: 2 * runs["duration_s"]),
+        manual_fix="If a fault holds them up, make sure that it ends.",
+        fix_recipe=FixRecipe(
+            RUN_LONGER,
+            {
+                "duration_s": Target(lambda runs: 2 * runs["duration_s"] * (runs["faults"] != "")),
+                # Without a fault, the last requests of the window only need time for their replies.
+                "cooldown_s": Target(
+                    lambda runs: 2e-3 * runs["latency_ms_p999"] * (runs["faults"] == "")
+                ),
+            },
+        ),
         concerns=("latency",),
         scope="latencies",
     ),

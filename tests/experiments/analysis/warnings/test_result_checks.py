@@ -332,6 +332,13 @@ def test_requests_that_a_fault_keeps_waiting_are_reported_and_not_taken_for_over
     assert "offered-rate-missed" not in found
 
 
+def test_unanswered_requests_without_a_fault_need_a_longer_cool_down() -> None:
+    late = OPEN.assign(unanswered=200.0, lower_bound_percentile=99.0, latency_ms_p999=400.0)
+    found = at_percentile(check_results(late))
+    (summary,) = group_by_rule(found[found["rule"] == "unanswered-requests"])
+    assert summary.fix.change == {"cooldown_s": 0.8}
+
+
 def test_a_store_that_still_fills_is_reported_with_the_time_that_it_needs() -> None:
     runs = FAULTLESS.assign(filling_share=0.6, filling_requests=741_663.0, throughput_rps=20_000.0)
     assert numbers(rules(runs)["filling-store"]) == ["60%", "740,000", "37.1"]
