@@ -46,7 +46,7 @@ from actors.transport.framing import FRAME_BYTES_MIN
 from experiments.errors import InputError
 from experiments.model.request_sizes import Sizes, sample_requests, workload_settings
 from experiments.schema.bottleneck import Bottleneck, Cause, Place
-from experiments.suite.run_config import RunConfig
+from experiments.suite.run_config import RunConfig, has_peak
 
 BALANCE_TOLERANCE = 1.15
 """Hosts whose capacities differ by at most this factor count as used equally."""
@@ -141,6 +141,19 @@ def capacity(config: WorkloadConfig) -> Capacity:
     if config.host_speeds():
         capacities += _capacities_with_slow_hosts(config)
     return min(capacities, key=lambda candidate: candidate.throughput_rps)
+
+
+def can_saturate(config: RunConfig) -> bool:
+    """Like `has_peak`, but also False if the requests of a simulation use no limited resource.
+
+    An unreplicated server, for example, pays nothing for replication. A user's code is not run.
+    """
+    is_built_in = config.protocol in PROTOCOLS.built_in() and config.service in SERVICES.built_in()
+    if config.backend != "simulation" or not is_built_in or config.kv_trace or not has_peak(config):
+        return has_peak(config)
+    if config.egress_mbit_s or config.ingress_mbit_s:  # Every request and reply uses the links.
+        return True
+    return capacity(config.workload_config()).throughput_rps < np.inf or not usage_per_host(config)
 
 
 def _capacities_with_slow_hosts(config: WorkloadConfig) -> Iterator[Capacity]:

@@ -9,10 +9,14 @@ from typing import NamedTuple
 import msgspec
 from msgspec.structs import replace
 
+from actors.notation.formatting import round_significant
 from actors.operating_system import expand_home
+from actors.services.kv_filling import filling_requests
 from experiments.analysis.reference_rate import reference_order
 from experiments.analysis.sweep import Sweep
 from experiments.errors import InputError
+from experiments.model.capacity import can_saturate
+from experiments.runner.planning import margins
 from experiments.schema.validity import is_valid
 from experiments.storage import store
 from experiments.storage.notes import update_notes
@@ -21,9 +25,12 @@ from experiments.suite import Suite
 from experiments.suite.overrides import Overrides
 from experiments.suite.parsing import load_possible
 from experiments.suite.revisions import revision_of
-from experiments.suite.run_config import has_peak
+from experiments.suite.run_config import RunConfig
 from experiments.suite.scope import idle_axes
 from experiments.terminal import Terminal
+
+_FILLING_FACTOR_MAX = 20
+"""The user is told if filling a store takes this many times the requests of a measurement."""
 
 
 class PreparedSweep(NamedTuple):
@@ -113,11 +120,8 @@ def _notes(asked: Suite, sweep: PreparedSweep, left_out: Sequence[str]) -> Itera
     suite = sweep.suite
     yield from (f"left out: {reason}" for reason in left_out)
     yield from (f"{key} {problem}" for key, problem in idle_axes(suite))
-    if suite.peak and not all(point.faults or has_peak(point) for point in suite.points()):
-        yield (
-            "Simulated hosts without a profile have no peak throughput. The search keeps the "
-            "client count, and tunes the other settings until none is a bottleneck."
-        )
+    if suite.searches_peaks:
+        yield from dict.fromkeys(note for point in suite.points() for note in _obstacles(point))
     current = replace(suite, revision=asked.revision)
     has_older_search = (
         suite.searches_peaks and suite.rules.checks_peaks < current.rules.checks_peaks
@@ -126,4 +130,21 @@ def _notes(asked: Suite, sweep: PreparedSweep, left_out: Sequence[str]) -> Itera
         yield (
             f"{sweep.folder} keeps the defaults of the release that created it; "
             "for the current defaults, choose a new folder with --out"
+        )
+
+
+def _obstacles(point: RunConfig) -> Iterator[str]:
+    """Yield why a search will find no peak at a point, or will take long."""
+    case = f"case {point.case}: " if point.case else ""
+    if not point.faults and not can_saturate(point):
+        yield (
+            f"{case}no modelled resource limits the requests, so there is no peak throughput. The "
+            "search keeps the client count, and its result is a lower bound. For a peak, set a "
+            "profile, such as ethernet-100mbit."
+        )
+    requests = filling_requests(point)
+    if requests > _FILLING_FACTOR_MAX * margins.MEASURED_REQUESTS:
+        yield (
+            f"{case}each run first needs {round_significant(requests, 2):,.0f} requests to fill "
+            "the store, because few of them write. To preload it instead: --set kv_writes=put"
         )

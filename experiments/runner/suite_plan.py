@@ -84,7 +84,7 @@ def _search_and_measure(suite: Suite, results: ResultsWriter) -> Iterator[Plan]:
             break
         tried.update(run.run_id for run in runs)
         later = [Forecast(run, may_grow=True) for run in missing if run.run_id not in tried]
-        yield GridPlan(found, runs, later)
+        yield GridPlan(found, searches.with_earlier_results(runs), later)
     yield rest
 
 

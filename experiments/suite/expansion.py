@@ -25,6 +25,14 @@ SHOWN_CHOICES = settings_with(Trait.SHOWN)
 """The settings that a search for the peak chooses, and that descriptions show beside `clients`."""
 
 
+class NearPeak(NamedTuple):
+    """The runs that tell which windows suit an open loop near its peak."""
+
+    peak: RunConfig
+    previous: RunConfig | None
+    """The run at the next lower rate, with its final windows."""
+
+
 class RunSpec(NamedTuple):
     """One run of a suite: a point of the sweep, and the number of its repeat, from 0."""
 
@@ -40,6 +48,7 @@ class RunSpec(NamedTuple):
     """
     has_final_windows: bool = False
     """Whether its planned windows are already chosen, so that it needs no pilots."""
+    near_peak: NearPeak | None = None
 
 
 def expand(suite: Suite) -> list[RunSpec]:

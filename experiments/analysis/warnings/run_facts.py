@@ -21,7 +21,7 @@ from experiments.metrics import offered_load
 from experiments.metrics.bottlenecks.detection import batch_share, doubt_about
 from experiments.metrics.measurement_window import measured_window
 from experiments.metrics.window_latency import PERCENTILES
-from experiments.model.capacity import batch_settings
+from experiments.model.capacity import batch_settings, can_saturate
 from experiments.schema import bottleneck
 from experiments.schema.bottleneck_names import describe_bottleneck, describe_doubt
 from experiments.schema.peak_roles import AT, RATE, as_asked, has_rates
@@ -30,7 +30,7 @@ from experiments.schema.rows import Run, is_external, runs_in
 from experiments.schema.suite_order import named_by_suite
 from experiments.schema.validity import OTHER_HARDWARE, has_failed, is_undecided, is_valid
 from experiments.storage.placements import MISPLACED
-from experiments.suite.run_config import BIN_S, RunConfig, config_of, has_peak
+from experiments.suite.run_config import BIN_S, RunConfig, config_of
 
 ROUNDING = 1e-6
 """More than the rounding error of a count."""
@@ -124,7 +124,7 @@ def _facts_of_each_run(runs: pd.DataFrame) -> Columns:
         # An empty list would not make a column of bools.
         "is_modelled": np.array([config.is_modelled for config in configs], bool),
         "models_cpu": np.array([config.models_cpu for config in configs], bool),
-        "has_peak": np.array([has_peak(config) for config in configs], bool),
+        "has_peak": np.array([can_saturate(config) for config in configs], bool),
         "measures_latency": np.array([bottleneck.measures_latency(row) for row in rows], bool),
     }
 

@@ -228,7 +228,8 @@ class RayBackend:
         selectors = tuple(placement_of(run.config).of_hosts(run.config.replicas))
         if self._is_cluster and selectors not in self._round_trips_s:
             self._round_trips_s[selectors] = round_trip_s(selectors)
-        config = with_piloted_windows_isolated(run.config, self._round_trips_s.get(selectors, 0.0))
+        distance_s = self._round_trips_s.get(selectors, 0.0)
+        config = with_piloted_windows_isolated(run.config, distance_s, run.near_peak)
         return run._replace(config=config, has_final_windows=True)
 
     def _restart_ray(self) -> None:

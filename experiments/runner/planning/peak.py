@@ -12,12 +12,14 @@ In most protocols, only the leader makes batches. In some, several hosts do, as 
 """
 
 import math
+from collections.abc import Sequence
 
 from actors.host_limits.actor_limits import CLIENT_CPU_REQUESTS
 from actors.systems.registry import is_system
 from experiments.metrics.bottlenecks.detection import BATCH_LOSS_SHARE_MAX
 from experiments.model.capacity import (
     LARGE_BATCH_BYTES,
+    can_saturate,
     capacity,
     request_bytes_in_batch,
     usage_per_host,
@@ -26,7 +28,7 @@ from experiments.runner.planning import margins
 from experiments.runner.planning.path import longest_round_trip_s, request_path, saturated_sync_s
 from experiments.runner.planning.sizing import Sizing, is_affordable, round_up
 from experiments.schema.bottleneck import OF_CPU
-from experiments.suite.run_config import RunConfig, conflicts, has_peak
+from experiments.suite.run_config import RunConfig, conflicts
 
 _MBIT_PER_BYTE = 8e-6
 
@@ -46,7 +48,7 @@ def first_guess(sizing: Sizing, point: RunConfig) -> RunConfig:
         config = sizing.change(point, {"clients": margins.SYSTEM_CLIENTS})
         return sizing.fit_to_load(config, margins.SYSTEM_RPS)
     config = _choose_options(sizing, point)
-    if not has_peak(config):
+    if not can_saturate(config):
         return _guess_without_limits(sizing, config)
     if sizing.has_real_hosts:
         return _guess_for_real_hosts(sizing, config)
@@ -115,7 +117,7 @@ def _choose_batch_size(sizing: Sizing, config: RunConfig) -> RunConfig:
         preferred_bytes = min(_DEFAULT_BATCH_BYTES, bytes_per_s * margins.BATCH_INTERVAL_S)
         needed_bytes = max(needed_bytes, preferred_bytes)
     batch_bytes = next((size for size in _BATCH_SIZES if size >= needed_bytes), LARGE_BATCH_BYTES)
-    batch_bytes = max(batch_bytes, _efficient_batch_bytes(sizing, config))
+    batch_bytes = max(batch_bytes, _efficient_batch_bytes(sizing, config, _BATCH_SIZES))
     return sizing.change(config, {sizing.batch_settings.size: batch_bytes})
 
 
@@ -156,10 +158,12 @@ def _expected_rate_and_clients(sizing: Sizing, config: RunConfig) -> tuple[float
     path = request_path(config)
     trip_s = longest_round_trip_s(config)
     requests_per_full_batch = sizing.requests_per_batch(config)
-    requests_per_efficient_batch = min(
-        requests_per_full_batch,
-        _efficient_batch_bytes(sizing, config) / request_bytes_in_batch(config),
-    )
+    request_bytes = request_bytes_in_batch(config)
+    # If a request takes far longer than a message, even a few of them make an efficient batch.
+    tiny_sizes = [math.ceil(count * request_bytes) for count in (1, 2, 4, 8, 16)]
+    sizes = [*(size for size in tiny_sizes if size < _BATCH_SIZES[0]), *_BATCH_SIZES]
+    efficient_bytes = _efficient_batch_bytes(sizing, config, sizes)
+    requests_per_efficient_batch = min(requests_per_full_batch, efficient_bytes / request_bytes)
 
     batches_per_host = (
         getattr(config, sizing.batch_settings.window) + margins.WAITING_BATCHES_PER_HOST
@@ -201,10 +205,10 @@ def _needs_batch_delay(sizing: Sizing, config: RunConfig) -> bool:
     return sizing.capacity_rps(config, small_batch_bytes) < acceptable_rps
 
 
-def _efficient_batch_bytes(sizing: Sizing, config: RunConfig) -> int:
-    """Return the smallest batch size that wastes hardly any capacity."""
+def _efficient_batch_bytes(sizing: Sizing, config: RunConfig, sizes: Sequence[int]) -> int:
+    """Return the first of the batch sizes that wastes hardly any capacity."""
     best_rps = sizing.capacity_rps(config, LARGE_BATCH_BYTES)
-    for size in _BATCH_SIZES:
+    for size in sizes:
         # Assume one open batch, so that each batch bears the cost of its own acknowledgements.
         if margins.SPEEDUP_MIN * sizing.capacity_rps(config, size, open_batches=1) >= best_rps:
             return size

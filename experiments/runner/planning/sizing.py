@@ -53,10 +53,12 @@ class Sizing:
         self.batch_settings = batch_settings(point)
         """The names of the settings that limit the batches of the point's protocol."""
         self.has_batches = find_protocol(point.protocol).batches_requests
+        self.is_system = is_system(point.protocol)
         self.has_real_hosts = not (
-            point.is_modelled or point.backend == "simulation" or is_system(point.protocol)
+            point.is_modelled or point.backend == "simulation" or self.is_system
         )
         """Whether a protocol runs on hosts whose limits only its trials can show."""
+        self.checks_peaks = method.checks_peaks
         self.checks_real_hosts = self.has_real_hosts and method.checks_peaks
         self._capacities: dict[WorkloadConfig, float] = {}
 

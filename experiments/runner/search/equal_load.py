@@ -7,8 +7,9 @@ stay the same when the suite resumes or gets more repeats, unless one of these c
 
 import math
 import statistics
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import chain, zip_longest
+from operator import attrgetter
 
 from msgspec.structs import replace
 
@@ -16,11 +17,12 @@ from experiments.analysis.reference_rate import reference_rate_rps
 from experiments.runner.plan import Forecast
 from experiments.runner.planning import margins
 from experiments.runner.planning.load import expected_load
-from experiments.runner.planning.rates import curve_rates_rps
+from experiments.runner.planning.rates import NEAR_PEAK_SHARE, curve_rates_rps
 from experiments.runner.search.peak_search import PeakPlan, Search, with_points
 from experiments.schema.rows import Run
 from experiments.suite import RunSpec, Suite, run_of
-from experiments.suite.run_config import RunConfig
+from experiments.suite.expansion import NearPeak
+from experiments.suite.run_config import RunConfig, config_of
 
 _RATE = "arrival_rate_rps"
 
@@ -35,7 +37,7 @@ class EqualLoadPlan(PeakPlan):
 
     def steps(self) -> list[list[RunConfig]]:
         """Return the peaks so far and, once all are known, the n-th rate of each curve."""
-        curves = () if self.ready() else self._curves()
+        curves = () if self.ready() else self._curves().values()
         return super().steps() + [list(filter(None, step)) for step in zip_longest(*curves)]
 
     def suite_at_peaks(self) -> Suite:
@@ -55,23 +57,40 @@ class EqualLoadPlan(PeakPlan):
     def _forecast_open_loops(self) -> list[Forecast]:
         return [
             Forecast(run_of(self.suite, point, repeat), may_grow=True, may_be_stored=True)
-            for point in chain(*self._curves())
+            for point in chain(*self._curves().values())
             for repeat in range(self.suite.repeats)
         ]
 
-    def _curves(self) -> Iterator[list[RunConfig]]:
-        """Yield the open loops of each search, unless it has failed."""
+    def with_earlier_results(self, runs: Iterable[RunSpec]) -> list[RunSpec]:
+        """Tell each open loop near its peak of that peak, and of the previous rate."""
+        near_peak = {}
+        for search, curve in self._curves().items():
+            previous = None
+            for point in sorted(curve, key=attrgetter(_RATE)):
+                if point.arrival_rate_rps >= NEAR_PEAK_SHARE * search.peak_rps and search.has_peak:
+                    for repeat in range(self.suite.repeats):
+                        run_id = run_of(self.suite, point, repeat).run_id
+                        near_peak[run_id] = NearPeak(search.peak, previous)
+                previous = next(map(config_of, search.valid_rows(point)), previous)
+        return [run._replace(near_peak=near_peak.get(run.run_id)) for run in runs]
+
+    def _curves(self) -> dict[Search, list[RunConfig]]:
+        """Return the open loops of each search that has not failed."""
         peaks_rps = {search: _expected_peak_rps(search) for search in self.searches}
         found = {search: rps for search, rps in peaks_rps.items() if not math.isnan(rps)}
         if not found:
-            return
-        automatic = self._automatic_rates_rps(list(found.values()))
-        for (search, peak_rps), rates_rps in zip(found.items(), automatic, strict=True):
+            return {}
+        # Hosts without a peak get only the rates that all curves share.
+        lowest_rps = min(found.values())
+        ends_rps = [rps if search.has_peak else lowest_rps for search, rps in found.items()]
+        curves = {}
+        for search, rates_rps in zip(found, self._automatic_rates_rps(ends_rps), strict=True):
             given = [float(rate) for rate in self._asked.values_of(_RATE, search.peak.case) if rate]
             if given:
-                yield [search.at_rate(peak_rps, rate_rps) for rate_rps in given]
+                curves[search] = [search.at_rate(found[search], rate_rps) for rate_rps in given]
             else:
-                yield list(_up_to_overload(search, peak_rps, rates_rps))
+                curves[search] = list(_up_to_overload(search, found[search], rates_rps))
+        return curves
 
     def _automatic_rates_rps(self, peaks_rps: Sequence[float]) -> list[list[float]]:
         """Return the rates for each peak: a whole curve if only the protocol varies."""

@@ -25,8 +25,9 @@ from experiments.runner.planning import margins
 from experiments.runner.planning.method import Method
 from experiments.runner.planning.simulation_cost import run_s
 from experiments.runner.search.corrections import Corrections
-from experiments.runner.search.peak_settings import PeakSettings, Trial, best_rps
+from experiments.runner.search.peak_settings import PeakSettings
 from experiments.runner.search.stored_searches import StoredSearches, prefer_stored
+from experiments.runner.search.trials import Trial, best_rps
 from experiments.schema.peak_roles import AT, TRIAL
 from experiments.schema.rows import Run
 from experiments.schema.validity import OK, is_valid_run
@@ -92,6 +93,11 @@ class Search:
     def _plan_next_trial(self) -> None:
         config = self._settings.next_trial(self.trials)
         self.next = run_of(self._suite, config) if config else None
+
+    @property
+    def has_peak(self) -> bool:
+        """Whether any resource can saturate. Otherwise `peak` is only a lower bound."""
+        return self._settings.has_peak
 
     @property
     def peak(self) -> RunConfig:
@@ -223,6 +229,10 @@ class PeakPlan(Plan):
     def suite_at_peaks(self) -> Suite:
         """Return the suite with the points of all `steps`."""
         return with_points(self.suite, chain(*self.steps()))
+
+    def with_earlier_results(self, runs: Iterable[RunSpec]) -> list[RunSpec]:
+        """Return runs of the `steps`, with what they need to know of earlier steps."""
+        return list(runs)
 
     def ask(self, backends: Collection[str]) -> RunSpec | None:
         """Hand out the most urgent pending trial."""

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterable, Iterator
 
 from msgspec.structs import replace
 
-from experiments.runner.search.peak_settings import Trial
+from experiments.runner.search.trials import Trial
 from experiments.schema.peak_roles import BELOW, TRIAL
 from experiments.schema.rows import Run, cell
 from experiments.schema.validity import is_valid_run

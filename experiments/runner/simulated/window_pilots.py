@@ -2,7 +2,8 @@
 
 A narrow window makes requests wait. A wide one makes batches small, so their messages use up CPUs
 and links. This module decides whether a run needs pilots, and `window_scan` compares the windows.
-Pilots have a fixed seed, so the choice depends only on the point.
+Pilots have a fixed seed, so the choice depends only on the point. An automatic rate near its peak
+gets `windows_near_peak` instead.
 """
 
 import math
@@ -29,6 +30,8 @@ from experiments.runner.simulated.window_scan import (
     pilot_workload,
     wide_windows,
 )
+from experiments.runner.simulated.windows_near_peak import best_between
+from experiments.suite.expansion import NearPeak
 from experiments.suite.run_config import RunConfig
 
 IDLE_SHARE_MAX = 0.5
@@ -44,7 +47,9 @@ PILOTS_MIN = 3
 """A run keeps the guess if its budget pays for fewer pilots."""
 
 
-def with_piloted_windows(config: RunConfig, round_trip_s: float = 0.0) -> RunConfig:
+def with_piloted_windows(
+    config: RunConfig, round_trip_s: float = 0.0, near_peak: NearPeak | None = None
+) -> RunConfig:
     """Return `config` with the best values that pilots find for the windows that are not set.
 
     `round_trip_s` is the measured round trip between the real hosts of a run on Ray.
@@ -52,19 +57,28 @@ def with_piloted_windows(config: RunConfig, round_trip_s: float = 0.0) -> RunCon
     guess = with_planned_windows(config, round_trip_s)
     if not free_windows(guess) or is_system(guess.protocol) or guess.clients == 1:
         return guess
-    if _is_mostly_idle(modelled(guess, round_trip_s)):
-        return replace(guess, **wide_windows(guess))
     run_s = simulation_cost.run_s(guess) - simulation_cost.FIXED_S  # A pilot makes no tables.
     budget_s = max(BUDGET_S_MIN, BUDGET_SHARE * run_s)
+    if near_peak:
+        ends = near_peak.peak, near_peak.previous or guess
+        of_peak, of_previous = (
+            {key: getattr(end, key) for key in free_windows(guess)} for end in ends
+        )
+        model = modelled(guess, round_trip_s)
+        return replace(guess, **best_between(model, of_peak, of_previous, budget_s))
+    if _is_mostly_idle(modelled(guess, round_trip_s)):
+        return replace(guess, **wide_windows(guess))
     scan = WindowScan(guess, round_trip_s, budget_s)
     if scan.first_pilot_s() > min(run_s, budget_s / PILOTS_MIN):
         return guess
     return replace(guess, **scan.best_windows())
 
 
-def with_piloted_windows_isolated(config: RunConfig, round_trip_s: float) -> RunConfig:
+def with_piloted_windows_isolated(
+    config: RunConfig, round_trip_s: float, near_peak: NearPeak | None = None
+) -> RunConfig:
     """Call `with_piloted_windows` from the driver, which a crash of a user's code must not end."""
-    choose = partial(with_piloted_windows, round_trip_s=round_trip_s)
+    choose = partial(with_piloted_windows, round_trip_s=round_trip_s, near_peak=near_peak)
     if not (config.own_files and free_windows(config)):
         return choose(config)
     with LocalWorkerPool(1) as worker:

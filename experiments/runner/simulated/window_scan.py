@@ -85,6 +85,11 @@ def pilot_workload(config: RunConfig) -> WorkloadConfig:
     return replace(config.workload_config(), kv_keys=min(config.kv_keys, KEYS_MAX))
 
 
+def open_loop_latency_s(result: Pilot) -> float:
+    """Return the latency by which open loops are ranked: mostly the median, and partly the p99."""
+    return result.median_s * math.pow(result.p99_s / result.median_s, TAIL_WEIGHT)
+
+
 class WindowScan:
     """The pilots for one run. Together they take at most `budget_s` of nominal time."""
 
@@ -218,9 +223,7 @@ class WindowScan:
         In a closed loop, the mean stands for the throughput, and is less sensitive to bursts.
         """
         result = self._results[windows][heat]
-        if self._is_open_loop:
-            return result.median_s * math.pow(result.p99_s / result.median_s, TAIL_WEIGHT)
-        return result.mean_s
+        return open_loop_latency_s(result) if self._is_open_loop else result.mean_s
 
     def _occupied(self, windows: Windows, key: str) -> int:
         """Return the most batches seen in a window. A user's protocol may lack the gauge."""

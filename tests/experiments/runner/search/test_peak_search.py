@@ -214,9 +214,10 @@ def _trials_on_real_hosts(
     return [config for config, _ in search.trials], peak
 
 
-@pytest.mark.parametrize("limit", ["uplink", "CPU", "machine"])
-def test_a_search_on_real_hosts_ends_soon_after_they_are_saturated(limit: str) -> None:
-    (first, _), peak = _trials_on_real_hosts(limit, half_speed_clients=10)
+@pytest.mark.parametrize(("limit", "steps"), [("uplink", 1), ("CPU", 2), ("machine", 2)])
+def test_a_search_on_real_hosts_ends_soon_after_they_are_saturated(limit: str, steps: int) -> None:
+    (first, *later), peak = _trials_on_real_hosts(limit, half_speed_clients=10)
+    assert [each.clients > first.clients for each in later] == [True] * steps
     assert peak.clients == first.clients
     assert first.load_s < peak.load_s
 
@@ -226,6 +227,18 @@ def test_a_busy_cpu_gets_more_clients_and_larger_batches_until_that_gains_nothin
     assert [each.clients for each in trials] == [4000, 16_000, 64_000, 190_000]
     assert [each.batch_bytes_max for each in trials] == [65_507, 1 << 18, 1 << 20, 1 << 20]
     assert peak.clients == 190_000, "they give a latency of about 1 s"
+
+
+def test_a_search_crosses_a_plateau_of_one_step() -> None:
+    suite = parse({"name": "real", "peak": True, "base": {"request_bytes": 65_536}})
+    (search,) = PeakPlan(suite, {}).searches
+    for rate_rps in (894, 927, 1500, 1510, 1490):
+        row = {"outcome": "ok", "safety": "ok", "capacity_rps": math.nan, "dilation": 1.0}
+        row |= {"limited_by": "machine", "busiest_share": 0.5, "busiest_resource": ""}
+        search.add(row | {"throughput_rps": rate_rps, "cpu_cores_busiest_client_actor": 0.3})
+        if search.next is None:
+            break
+    assert search.peak_rps == 1500
 
 
 def test_a_search_of_release_1_0_still_ends_at_a_busy_cpu_with_full_batches() -> None:
