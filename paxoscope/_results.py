@@ -23,16 +23,16 @@ from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.sweep import Sweep
 from experiments.analysis.sweep_pair import SweepPair
 from experiments.analysis.warnings.result_checks import group_by_rule
-from experiments.errors import InputError, exporting
+from experiments.errors import InputError
+from experiments.runner.outcome import print_outcome
+from experiments.runner.suite_run import FinishedSuite
 from experiments.schema.points import POINT, varying_settings
 from experiments.schema.validity import has_failed, is_unsafe
 from experiments.terminal import Terminal, visible
 from experiments.text.headline import headline_of
 from experiments.text.methods.paragraph import methods_paragraph
 from experiments.text.methods.references import MARKDOWN
-from experiments.text.result_table import print_result
 from experiments.text.text_table import text_table_of
-from experiments.text.warning_table import print_warnings
 
 _SETTINGS = ("protocol", "replicas", "clients")
 _MEASURES = ("throughput_rps", "latency_ms_p50", "latency_ms_p99", "cpu_us_per_request")
@@ -41,10 +41,10 @@ _MEASURES = ("throughput_rps", "latency_ms_p50", "latency_ms_p99", "cpu_us_per_r
 class Results:
     """The runs of a result folder, with their tables, their main finding and their figures.
 
-    `paxoscope.run` and `paxoscope.load` return this. Printing it gives the warnings, tags, table
-    and answer line of `paxoscope run`. A notebook also displays a figure. Results are falsy if a
-    run failed, violated safety or is missing, so `assert results` tests that all went well. The
-    methods raise `ResultsError` if a stored table cannot be read.
+    `paxoscope.run` and `paxoscope.load` return this. Printing it gives what `paxoscope run` prints
+    at its end. A notebook also displays a figure. Results are falsy if a run failed, violated
+    safety or is missing, so `assert results` tests that all went well. The methods raise
+    `ResultsError` if a stored table cannot be read.
 
     Example:
         >>> results = paxoscope.run("demo", backend="simulation", case="100 Mbit/s hosts",
@@ -67,6 +67,7 @@ class Results:
         Runs are missing if the sweep is running or was interrupted, or if your protocol file was
         edited during it.
         """
+        self._finished: FinishedSuite | None = None
 
     def __bool__(self) -> bool:
         return self.is_complete and self.failures.empty
@@ -222,13 +223,11 @@ class Results:
         """Write the HTML report of the whole folder, and return its path."""
         return folder_report.write(self.folder)
 
-    @exporting("the table")
     def __repr__(self) -> str:
-        """Return the warnings and the result as in the terminal, and where the results are."""
+        """Return what `paxoscope run` prints at its end, and where the results are."""
         screen = StringIO()
         console = Terminal(file=screen, force_terminal=False, force_jupyter=False)
-        print_warnings(console, self._sweep, self.runs)
-        print_result(console, self._sweep)
+        print_outcome(console, self._sweep, self._finished)
         total = f"{counted_values([len(self.runs)], 'run')} in {self.folder}"
         if len(self.failures):
             total += f"; {len(self.failures):,} failed"

@@ -88,7 +88,9 @@ def run(
         ]
         warn_of_other_hardware(console, sweep, words, address)
         ended = run_suite(sweep, console, address=address, parallel=parallel, command=call)
-    return Results(ended.folder, ended.runs, is_complete=ended.is_complete)
+    results = Results(ended.folder, ended.runs, is_complete=ended.is_complete)
+    results._finished = ended
+    return results
 
 
 def load(folder: str | PathLike[str]) -> Results:

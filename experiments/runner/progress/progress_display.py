@@ -1,7 +1,6 @@
 """Shows the progress of a command in the terminal: a bar, and a line for each run that ends."""
 
 import math
-from collections.abc import Iterator
 from typing import Self
 
 import pandas as pd
@@ -16,11 +15,10 @@ from experiments.runner.progress.state import CommandProgress
 from experiments.schema.bottleneck import Bottleneck
 from experiments.schema.bottleneck_names import short_name
 from experiments.schema.measures import DOWNTIME, DOWNTIME_PARTS, DOWNTIMES, has_own_waits
-from experiments.schema.peak_roles import AT
 from experiments.schema.rows import Run, RunOrPoint
 from experiments.schema.validity import is_undecided, is_valid_run
 from experiments.storage import environment
-from experiments.suite import RunSpec, Suite, describe_point, describe_run
+from experiments.suite import RunSpec, describe_run
 from experiments.terminal import LiveProgress, PlainColumn, Terminal
 
 # An announced time is corrected if it is wrong by more than this factor and this many seconds.
@@ -125,13 +123,6 @@ def warn_of_other_version(console: Terminal, runs: pd.DataFrame) -> None:
             "To measure with this version, choose a new result folder."
         )
         console.print(Text(warning, "yellow"), soft_wrap=True)
-
-
-def peak_settings(suite: Suite) -> Iterator[str]:
-    """Yield a line for each peak of a suite, with the settings that were chosen for it."""
-    for point in suite.points():
-        if point.peak_role == AT:
-            yield describe_point(suite, point, with_choices=True)
 
 
 def _describe_result(row: Run) -> str:

@@ -8,9 +8,10 @@ from msgspec.structs import replace
 
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.estimates.ratio import times_of
-from experiments.cli.run import print_outcome
+from experiments.analysis.sweep import Sweep
 from experiments.errors import RunFailed
 from experiments.metrics.run_result import RunResult
+from experiments.runner.outcome import print_outcome
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.preparation import prepare_sweep
 from experiments.runner.suite_run import run_suite
@@ -73,7 +74,7 @@ class Sweeps:
         console = Terminal(file=self.screen, width=200)
         ended = run_suite(prepare_sweep(suite, self.folder), console)
         assert ended.is_complete
-        print_outcome(console, ended)
+        print_outcome(console, Sweep(store.read_runs(self.folder), self.folder), ended)
         return [config.protocol for config in backend.ran]
 
 
