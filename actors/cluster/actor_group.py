@@ -23,9 +23,10 @@ from ray.exceptions import (
 
 from actors.cluster import ray_nodes
 from actors.cluster.errors import ClusterError
-from actors.cluster.ray_client import ActorMethod, P, T, answer_of, start_call
+from actors.cluster.ray_client import answer_of
 from actors.cluster.run_actors import RunActor
 from actors.protocols.types import NodeId, Role, format_error
+from actors.transport.remote_methods import ActorMethod, P, T, start_call
 from actors.transport.transport import TransportAddress
 
 CALL_TIMEOUT_S = 30.0

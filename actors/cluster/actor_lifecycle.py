@@ -26,11 +26,11 @@ from actors.cluster.node_actors import ClientActor, CoordinatorActor, NodeActor,
 from actors.cluster.node_agent import NodeAgent, NodeAgents
 from actors.cluster.pinning import CorePool
 from actors.cluster.placement import PlacementConfig, PlacementGroups
-from actors.cluster.ray_client import start_call
 from actors.cluster.run_actors import RunActor
 from actors.cluster.topology import addresses, peers_of
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.types import NodeId, ReplicaId, Role, View
+from actors.transport.remote_methods import start_call
 from actors.transport.transport import TransportAddress
 
 START_TIMEOUT_S = 60.0

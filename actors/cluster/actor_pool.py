@@ -22,12 +22,13 @@ from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 
 from actors.cluster import ray_nodes
 from actors.cluster.actor_group import STOP_TIMEOUT_S, kill_actors
-from actors.cluster.ray_client import answer_of, start_call
+from actors.cluster.ray_client import answer_of
 from actors.cluster.ray_names import ray_name
 from actors.cluster.run_actors import RunActor
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.types import NodeId
 from actors.transport.ray_calls import CALLS_PER_PEER
+from actors.transport.remote_methods import start_call
 
 SPARE_MAX = 8
 """Actors that may stay idle on a node during a run. Each takes memory, and up to 1% of a core."""

@@ -18,7 +18,6 @@ from itertools import groupby
 
 from actors.cluster.actor_lifecycle import ActorLifecycle
 from actors.cluster.node_actors import Link, NodeActor, ReplicaActor
-from actors.cluster.ray_client import ActorMethod, P, T
 from actors.cluster.slow_hosts import SlowHosts
 from actors.faults.injector import Injector
 from actors.faults.schedule import LOAD_HAS_ENDED, Action, FaultSchedule, ScheduledFault, Target
@@ -27,6 +26,7 @@ from actors.protocols.speeds import Slowdown
 from actors.protocols.types import NodeId
 from actors.runtime.metrics import EventRow
 from actors.systems.registry import find_protocol
+from actors.transport.remote_methods import ActorMethod, P, T
 from actors.transport.transport import DROP
 
 

@@ -19,7 +19,7 @@ import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import numpy.ma  # noqa: F401 - np.unique imports it when first called, which delayed a failover.
 import ray
@@ -58,7 +58,7 @@ from actors.runtime.tracing.sampling_tracer import SamplingTracer
 from actors.services.registry import SERVICES
 from actors.transport.clock import Clock
 from actors.transport.link_noise import LinkNoise
-from actors.transport.ray_calls import RayTransport
+from actors.transport.ray_calls import PeerActor, RayTransport
 from actors.transport.transport import Receiver, Transport, TransportAddress
 
 _log = logging.getLogger(__name__)
@@ -87,12 +87,11 @@ class ClientResults(NamedTuple):
     """How long requests had waited for a free client when the load ended; None before that."""
 
 
-class NodeActor(RunActor):
+class NodeActor(RunActor, PeerActor):
     """An actor that runs one node of a protocol."""
 
     _node: Node
     _runner: NodeRunner
-    _calls: RayTransport
 
     def _restore(self) -> None:
         self._journal: RecordFile | None = None
@@ -148,17 +147,6 @@ class NodeActor(RunActor):
             self._calls = RayTransport(*arguments, actor=lambda: context.current_actor)
             return self._calls
         return Transport(*arguments)
-
-    async def accept_connection(self, number: int, actor: Any) -> None:
-        """Accept a connection of a peer that sends messages as calls of Ray actors."""
-        if hasattr(self, "_calls"):  # Peers may close later than this actor.
-            self._calls.accept(number, actor)
-
-    # Ray would record every message for its dashboard, which is a load of its own.
-    @ray.method(enable_task_events=False)
-    async def deliver(self, call: bytes) -> bool:
-        """Deliver the messages in a Ray call of a peer; return whether it is still connected."""
-        return hasattr(self, "_calls") and await self._calls.receive(call)
 
     async def connect(self, endpoints: dict[NodeId, TransportAddress], timeout_s: float) -> None:
         """Connect to the peers with an endpoint; raise TimeoutError, which names those missing."""

@@ -24,8 +24,9 @@ from actors.cluster import ray_nodes
 from actors.cluster.actor_group import failure_reason, kill_actors, wait_for_exit
 from actors.cluster.actor_pool import ActorKind
 from actors.cluster.errors import ClusterError
-from actors.cluster.ray_client import ActorMethod, P, T, answer_of, start_call
+from actors.cluster.ray_client import answer_of
 from actors.host_limits.resource_budget import BUDGET_SUFFIX
+from actors.transport.remote_methods import ActorMethod, P, T, start_call
 
 PREFIX = "paxoscope-node-agent-"
 """How the directories of agents are named. No others may be removed."""

@@ -15,6 +15,7 @@ from actors.cluster.actor_lifecycle import ActorClasses
 from actors.cluster.node_actors import ClientActor, ReplicaActor
 from actors.protocols.clients.client_pool import ClientPool, client_range
 from actors.protocols.types import NodeId
+from actors.transport.remote_methods import start_call, unrecorded
 from actors.transport.transport import TransportAddress
 
 
@@ -25,7 +26,7 @@ class Call:
 class NullActor(ReplicaActor):
     """Does nothing but count its calls."""
 
-    @ray.method(enable_task_events=False)  # As with the calls that carry messages.
+    @unrecorded  # As with the calls that carry messages.
     async def noop(self) -> None:
         """Do nothing."""
         self._runner.metrics.received(Call, size=0, local=False)
@@ -68,7 +69,7 @@ class CallingActor(ClientActor):
     async def _call_in_closed_loop(self, began_at: float, load_s: float) -> None:
         while (called_s := self._clock.now() - began_at) < load_s:
             self._node.calls += 1
-            await self._null_actor.noop.remote()
+            await start_call(self._null_actor, NullActor.noop)
             self._node.returned += 1
             returned_s = self._clock.now() - began_at
             self._node.latencies.record(np.array([returned_s - called_s]), returned_s)

@@ -5,20 +5,16 @@ it cannot reach Ray's control plane itself (`call_on_cluster`).
 """
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from concurrent.futures import Future
 from contextlib import suppress
 from functools import partial
-from typing import Any, Concatenate, ParamSpec, TypeVar
+from typing import Any, TypeVar
 
 import ray
 from ray.util.client import ray as client
 
-P = ParamSpec("P")
 T = TypeVar("T")
-
-ActorMethod = Callable[Concatenate[Any, P], Awaitable[T]]
-"""An async method of an actor's plain class, such as `ReplicaActor.read_back`."""
 
 
 def is_connected() -> bool:
@@ -31,17 +27,6 @@ def stays_connected() -> bool:
     with suppress(Exception):  # A disconnected Ray client also raises plain `Exception`.
         ray.put(None)
     return is_connected()
-
-
-def start_call(
-    handle: Any, method: ActorMethod[P, T], *args: P.args, **kwargs: P.kwargs
-) -> "ray.ObjectRef[T]":
-    """Do `handle.method.remote(...)`, so that mypy checks the arguments and the result.
-
-    The actor runs its own method of that name, which may be an override.
-    """
-    call: ray.ObjectRef[T] = getattr(handle, method.__name__).remote(*args, **kwargs)
-    return call
 
 
 async def answer_of(call: "ray.ObjectRef[T]") -> T:

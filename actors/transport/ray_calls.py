@@ -5,9 +5,6 @@ replaces its sockets by `_Stream`s. The two ends of a stream share a random numb
 
 Ray does not keep calls to async actors in order. So each end of a connection has one call in
 flight, and collects later bytes for the next.
-
-The actor of a `TransportAddress` has three methods: `accept_connection` and `deliver`, which pass
-their arguments to its transport, and `wait_for_failure`, which returns when the actor stops.
 """
 
 import asyncio
@@ -19,6 +16,7 @@ from typing import Any
 
 from ray.exceptions import RayError
 
+from actors.transport.remote_methods import start_call, unrecorded
 from actors.transport.transport import Transport, TransportAddress
 
 HEAD = struct.Struct("<Q")
@@ -31,8 +29,28 @@ CALLS_PER_PEER = 3
 """The maximum number of calls in flight from one peer: one of each method."""
 
 
+class PeerActor:
+    """The methods that peers call on the actor of a `TransportAddress`."""
+
+    _calls: "RayTransport"
+
+    async def accept_connection(self, number: int, actor: Any) -> None:
+        """Accept a connection of a peer that sends messages as calls of Ray actors."""
+        if hasattr(self, "_calls"):  # Peers may close later than this actor.
+            self._calls.accept(number, actor)
+
+    @unrecorded
+    async def deliver(self, call: bytes) -> bool:
+        """Deliver the messages in a Ray call of a peer; return whether it is still connected."""
+        return hasattr(self, "_calls") and await self._calls.receive(call)
+
+    async def wait_for_failure(self) -> str:
+        """Wait until the actor stops; return the reason."""
+        raise NotImplementedError
+
+
 class RayTransport(Transport):
-    """The connections of one address. `actor` returns the handle of its actor."""
+    """The connections of one address. `actor` returns the handle of its `PeerActor`."""
 
     def __init__(self, *arguments: Any, actor: Callable[[], Any]) -> None:
         super().__init__(*arguments)
@@ -67,7 +85,9 @@ class RayTransport(Transport):
     ) -> None:
         number = secrets.randbits(64)
         try:
-            await endpoint.actor.accept_connection.remote(number, self._endpoint.actor)
+            await start_call(
+                endpoint.actor, PeerActor.accept_connection, number, self._endpoint.actor
+            )
         except RayError as error:
             raise ConnectionError(str(error)) from error
         _Stream(self, number, endpoint.actor, connection)
@@ -131,7 +151,7 @@ class _Stream(asyncio.Transport):
     async def _watch(self) -> None:
         """Return when the actor of the peer stops."""
         with suppress(RayError):
-            await self._actor.wait_for_failure.remote()
+            await start_call(self._actor, PeerActor.wait_for_failure)
 
     async def _send(self) -> None:
         """Send what is written, one call after the other, until the stream ends."""
@@ -142,6 +162,7 @@ class _Stream(asyncio.Transport):
                     await self._has_unsent.wait()
                 data = bytes(self._unsent[:CALL_BYTES_MAX])
                 self._owner.counted["calls_out"] += 1
-                if not await self._actor.deliver.remote(HEAD.pack(self._number) + data):
+                call = HEAD.pack(self._number) + data
+                if not await start_call(self._actor, PeerActor.deliver, call):
                     return
                 del self._unsent[: len(data)]

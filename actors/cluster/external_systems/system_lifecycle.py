@@ -15,11 +15,11 @@ from actors.cluster.actor_group import wait_for_exit
 from actors.cluster.actor_lifecycle import START_TIMEOUT_S, ActorClasses, ActorLifecycle
 from actors.cluster.errors import ClusterError
 from actors.cluster.external_systems.system_actors import HostActor, SystemClientActor
-from actors.cluster.ray_client import start_call
 from actors.cluster.run_actors import RunActor
 from actors.cluster.topology import addresses
 from actors.protocols.types import NodeId, View
 from actors.systems.registry import SYSTEMS, NotInstalledError, installed_version
+from actors.transport.remote_methods import start_call
 
 SYSTEM_ACTORS: ActorClasses = {
     "replica": ray.remote(HostActor),

@@ -1,0 +1,28 @@
+"""Calls the methods of Ray actors so that mypy checks them, although Ray types handles as Any."""
+
+from collections.abc import Awaitable, Callable
+from typing import Any, Concatenate, ParamSpec, TypeVar, cast
+
+import ray
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+ActorMethod = Callable[Concatenate[Any, P], Awaitable[T]]
+"""An async method of an actor's plain class, such as `ReplicaActor.read_back`."""
+
+
+def start_call(
+    handle: Any, method: ActorMethod[P, T], *args: P.args, **kwargs: P.kwargs
+) -> "ray.ObjectRef[T]":
+    """Do `handle.method.remote(...)`, so that mypy checks the arguments and the result.
+
+    The actor runs its own method of that name, which may be an override.
+    """
+    call: ray.ObjectRef[T] = getattr(handle, method.__name__).remote(*args, **kwargs)
+    return call
+
+
+def unrecorded(method: ActorMethod[P, T]) -> ActorMethod[P, T]:
+    """Keep Ray from recording each call of a method for its dashboard, which is a load itself."""
+    return cast(ActorMethod[P, T], ray.method(enable_task_events=False)(method))
