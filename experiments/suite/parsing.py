@@ -36,11 +36,10 @@ from experiments.suite.ranges import is_range, with_ranges_expanded
 from experiments.suite.revisions import REVISION, unless_stated, upgraded
 from experiments.suite.run_config import (
     KINDS,
-    RunConfig,
     Value,
     check_setting,
     first_conflict,
-    has_peak,
+    obstacle_to_peak,
     one_of,
     setting_unit,
 )
@@ -158,12 +157,11 @@ def parse(document: dict[str, Any], overrides: Overrides | Sequence[str] = ()) -
             settings[key] = value
             overridden_keys.add(key)
 
-    # `load` and `clients` both say how to load the hosts, so an override of one replaces the other.
-    # So does an override that asks for the closed loops of `peak`.
-    asks_for_peak = "peak" in overrides and top_level["peak"]
-    if overrides.get("load") == AUTO and "clients" not in overrides:
+    replaced = replaced_load_key(overrides)
+    asks_for_peak = "peak" in overrides and top_level["peak"]  # It means closed loops, too.
+    if replaced == "clients":
         settings["clients"] = AUTO
-    elif "load" not in overrides and (asks_for_peak or overrides.get("clients", AUTO) != AUTO):
+    elif replaced == "load" or (asks_for_peak and "load" not in overrides):
         top_level["load"] = ""
 
     # The value "auto" leaves a setting to its default, or to the search for the peak throughput. So
@@ -192,6 +190,13 @@ def parse(document: dict[str, Any], overrides: Overrides | Sequence[str] = ()) -
         raise InputError('clients: must be left out with load = "auto", which chooses the clients')
     _check_number_of_runs(suite)
     return suite
+
+
+def replaced_load_key(overrides: Mapping[str, object]) -> Literal["load", "clients", ""]:
+    """Return `load` or `clients` if an override of the other replaces it. Both choose the load."""
+    if overrides.get("load"):
+        return "" if "clients" in overrides else "clients"
+    return "" if overrides.get("clients", AUTO) in ("", AUTO) else "load"
 
 
 def _check_axes(settings: Mapping[str, Any]) -> dict[str, list[Value]]:
@@ -223,20 +228,18 @@ def _first_conflicts(suite: Suite) -> dict[str, str]:
     """Return the first conflict between settings in each case that has one, by its name."""
     conflicts_by_case: dict[str, str] = {}
     for config in suite.points():
-        if conflict := first_conflict(config) or (suite.load and _conflict_with_load(config)):
+        no_peak = suite.load and _NO_PEAK.get(obstacle_to_peak(config))
+        if conflict := first_conflict(config) or no_peak:
             prefix = f"case {config.case!r}: " if config.case else ""
             conflicts_by_case.setdefault(config.case, prefix + conflict)
     return conflicts_by_case
 
 
-def _conflict_with_load(config: RunConfig) -> str:
-    """Return why `load = "auto"` finds no peak at a point, or ""."""
-    if config.faults:
-        return 'faults: have no peak, so replace load = "auto" with clients or arrival_rate_rps'
-    if not has_peak(config):
-        advice = "set a profile, such as ethernet-100mbit"
-        return f'load = "auto": simulated hosts without limits have no peak; {advice}'
-    return ""
+_NO_PEAK = {
+    "faults": 'faults: have no peak, so replace load = "auto" with clients or arrival_rate_rps',
+    "profile": 'load = "auto": simulated hosts without limits have no peak; set a profile, such as '
+    "ethernet-100mbit",
+}
 
 
 def _conflict_error(suite: Suite, conflicts_by_case: Mapping[str, str]) -> InputError:

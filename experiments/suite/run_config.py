@@ -627,10 +627,17 @@ def _size_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
 
 
 def has_peak(config: RunConfig) -> bool:
-    """Return whether a peak can be searched: not with faults, nor if nothing limits the hosts."""
+    """Return whether a peak can be searched."""
+    return not obstacle_to_peak(config)
+
+
+def obstacle_to_peak(config: RunConfig) -> Literal["faults", "profile", ""]:
+    """Return the setting that leaves no peak: faults, or the lack of a profile's limits."""
+    if config.faults:
+        return "faults"
     has_disk = config.disk_mb_s and config.crash_model == "full"
     has_limit = config.egress_mbit_s or config.ingress_mbit_s or config.models_cpu or has_disk
-    return not config.faults and bool(has_limit or config.backend != "simulation")
+    return "" if has_limit or config.backend != "simulation" else "profile"
 
 
 def can_end_early(config: RunConfig) -> bool:

@@ -19,7 +19,7 @@ from experiments.errors import InputError
 from experiments.extras.advice.question import Question
 from experiments.storage import read_suite
 from experiments.suite import AUTO, Suite, built_in_suites, cases, load_suite
-from experiments.suite.parsing import check_top_level_value
+from experiments.suite.parsing import check_top_level_value, replaced_load_key
 from experiments.suite.run_config import Value
 from experiments.suite.self_contained import check_settings
 
@@ -74,12 +74,13 @@ class Origin(NamedTuple):
     def with_changes(self, changes: Mapping[str, str]) -> "Origin":
         """Return the origin with other entries, which also replace the settings of its cases.
 
-        So a change has the effect of `--set`. Raise InputError.
+        So a change has the effect of `--set`, except that `peak` keeps a suite's automatic load.
+        Raise InputError.
         """
         suite = replace(self.suite, load="") if self._loses_automatic_load(changes) else self.suite
         if LOAD in changes:
             suite = replace(suite, load=check_top_level_value(LOAD, changes[LOAD]))
-        if changes.get(LOAD) and CLIENTS not in changes:
+        if replaced_load_key(changes) == CLIENTS:
             suite = suite.without(CLIENTS)
         for key, entry in changes.items():
             if key == LOAD:
@@ -98,7 +99,7 @@ class Origin(NamedTuple):
         """Return whether a link replaces `load = "auto"`, which is only the example's default."""
         if self.kind == "example" and not edits.keys().isdisjoint((*loads.KEYS, "faults")):
             return True
-        return edits.get(CLIENTS, "") not in ("", AUTO)
+        return replaced_load_key(edits) == LOAD
 
 
 EXAMPLE = Origin(

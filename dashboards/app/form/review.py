@@ -32,12 +32,18 @@ from experiments.jobs.job_file import read_jobs
 from experiments.runner.preparation import prepare_sweep
 from experiments.runner.rerun import HardwareChange, hardware_change
 from experiments.suite import RunConfig, Suite, parse
-from experiments.suite.run_config import Value, conflicts, has_peak
+from experiments.suite.run_config import Value, conflicts, obstacle_to_peak
 from experiments.suite.scope import idle_axes
 from experiments.suite.self_contained import check_settings
 
 WHOLE_SWEEP = ""
 """The key of an error that belongs to no field."""
+
+_FIXED_LOAD = "set Load to client counts or request rates"
+_NO_PEAK = {
+    "faults": f"runs with faults have no peak, so {_FIXED_LOAD}",
+    "profile": f"hosts without limits have no peak, so choose a profile, or {_FIXED_LOAD}",
+}
 
 
 @dataclass
@@ -225,21 +231,13 @@ def _find_conflicts(result: Review) -> None:
             result.errors.setdefault(key, conflict)
 
 
-def _load_conflicts(suite: Suite, point: RunConfig) -> Iterator[tuple[str, str]]:
-    """Yield the setting that leaves automatic load without a peak to find, and the remedy."""
-    if not suite.load or has_peak(point):
-        return
-    remedy = "set Load to client counts or request rates"
-    if point.faults:
-        yield "faults", f"runs with faults have no peak, so {remedy}"
-    else:
-        yield "profile", f"hosts without limits have no peak, so choose a profile, or {remedy}"
-
-
 def _conflicts(suite: Suite, points: Sequence[RunConfig]) -> Iterator[tuple[str, str]]:
     """Yield each conflict between settings, with the key of the field that has the wrong value."""
     for point in points:
-        for key, requirement in (*conflicts(point), *_load_conflicts(suite, point)):
+        found = list(conflicts(point))
+        if suite.load and (obstacle := obstacle_to_peak(point)):
+            found.append((obstacle, _NO_PEAK[obstacle]))
+        for key, requirement in found:
             value = brief(with_unit(key, getattr(point, key)))
             if key in suite.cases.get(point.case, {}):
                 yield CASES, f"{point.case}: {key} = {value}: {requirement}"
