@@ -23,7 +23,8 @@ import numpy as np
 from actors.cluster.external_systems.supervisor import NO_ANSWER
 from actors.protocols.clients.answer_log import Rows
 from actors.protocols.clients.client_pool import Load
-from actors.protocols.clients.hot_host import has_hot_host, uses_hot_host
+from actors.protocols.clients.host_choice import HostChoice
+from actors.protocols.clients.hot_host import uses_hot_host
 from actors.protocols.execution.service import REPLY_PREFIX_BYTES, ReadBackWorkload, Workload
 from actors.protocols.request_batch import U32, U32s
 from actors.protocols.types import NodeId, ReplicaId, format_error
@@ -129,6 +130,7 @@ class SystemClients(Load, SampledRunner):
         # the leader.
         self._spreads_all = system.spreads_clients or system.leads is None
         self._spreads_reads = config.reads_from == "any_replica"
+        self._own_hosts = HostChoice(number, config, range(config.replicas))
         self._arrival: Alarm | None = None
         self._tasks: set[asyncio.Task[None]] = set()
         self._counts = dict.fromkeys(_COUNTS, 0)
@@ -323,13 +325,13 @@ class SystemClients(Load, SampledRunner):
         return "ok", kv_reply(operation, former_value), host
 
     def _preferred_host(self, client: _Client, sequence: int, is_read: bool) -> ReplicaId:
-        config = self._config
         if not (self._spreads_all or (is_read and self._spreads_reads)):
             return self.routes.leader
-        if not has_hot_host(config):
-            return client.number % config.replicas
-        is_hot = uses_hot_host(config.hot_host_fraction, client.number, sequence)
-        return 0 if is_hot else 1 + client.number % (config.replicas - 1)
+        # For a single client, `HostChoice.take_turns` would take eight times as long.
+        hot_host, fraction = self._own_hosts.hot_host, self._config.hot_host_fraction
+        if hot_host is not None and uses_hot_host(fraction, client.number, sequence):
+            return hot_host
+        return int(self._own_hosts.of_client[client.number])
 
     async def _reach_host(
         self, client: _Client, preferred: ReplicaId, operation: Operation

@@ -134,6 +134,12 @@ def test_spread_clients_return_to_a_host_that_answers_again() -> None:
     assert run.by_host[1] > run.by_host[0] / 2
 
 
+def test_a_hot_host_gets_its_fraction_and_the_others_share_the_rest() -> None:
+    run = Run(lambda host, time_s: None, spreads=True, hot_host_fraction=0.6)
+    shares = [run.by_host[host] / len(run.performed) for host in range(3)]
+    assert shares == pytest.approx([0.6, 0.2, 0.2], abs=0.01)
+
+
 def test_only_reads_are_spread_if_any_replica_may_answer_them() -> None:
     run = Run(lambda host, time_s: None, reads_from="any_replica")
     used = {(operation.kind, host) for host, operation in run.performed}
