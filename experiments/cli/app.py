@@ -18,7 +18,7 @@ from typing import Annotated, Literal
 import typer
 
 from experiments import __version__
-from experiments.cli import options, testbed
+from experiments.cli import options, report, testbed
 from experiments.cli.groups import Group, RootGroup, exit_with_error
 from experiments.cli.options import argument, option
 from experiments.errors import EXIT_FAILED, EXIT_UNDECIDED, InputError, exporting
@@ -264,7 +264,6 @@ def submit(
     ] = None,
 ) -> int:
     """Run a suite, or the reproduction, as a job on a Ray cluster. Finished runs are skipped."""
-    from experiments.cli.report import write_report
     from experiments.jobs import submit as jobs
     from experiments.jobs.submit_reproduction import EVALUATIONS, submit_reproduction
     from experiments.suite.parsing import load_possible
@@ -281,7 +280,7 @@ def submit(
             quick=quick,
             out=out,
             follows=follow,
-            on_results=write_report,
+            on_results=report.write_report,
         )
     reproduction_options = options.given(quick=quick, figure=figure, claim=claim)
     options.refuse(reproduction_options, "is only for `paxoscope submit reproduction`")
@@ -296,7 +295,7 @@ def submit(
         dependencies=dependencies,
         remote_dir=remote_dir,
         parallel=parallel,
-        on_results=write_report,
+        on_results=report.write_report,
     )
 
 
@@ -573,8 +572,6 @@ def bench(
 @app.command("report", rich_help_panel=_READ)
 def write_report(folder: options.ResultFolder) -> None:
     """Write the HTML report of a result folder."""
-    from experiments.cli import report
-
     report.write_report(folder)
 
 
@@ -814,19 +811,17 @@ def site(
 @app.command(rich_help_panel=_CLUSTER)
 def attach(job: options.Job, address: options.Head, out: options.Out = None) -> int:
     """Follow a job until it ends, and fetch each finished run."""
-    from experiments.cli.report import write_report
     from experiments.jobs import fetch as jobs
 
-    return jobs.attach(job, address, out, write_report)
+    return jobs.attach(job, address, out, report.write_report)
 
 
 @app.command(rich_help_panel=_CLUSTER)
 def fetch(job: options.Job, address: options.Head, out: options.Out = None) -> None:
     """Fetch the finished runs of a job, even while it is running."""
-    from experiments.cli.report import write_report
     from experiments.jobs import fetch as jobs
 
-    jobs.fetch(job, address, out, write_report)
+    jobs.fetch(job, address, out, report.write_report)
 
 
 @app.command(rich_help_panel=_CLUSTER)

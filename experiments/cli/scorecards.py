@@ -27,7 +27,7 @@ from experiments.terminal import Terminal, numbers, titled_table, visible
 
 def show_calibration(calibration: Calibration, console: Terminal) -> None:
     """Print the measured and the predicted points, and the finding; write the report."""
-    table = _peaks_table("system", "point")
+    table = _errors_table("Peaks in requests/s", "system", "point")
     for point in calibration.points:
         if point.name == calibration.main and not point.measured_rps:
             continue  # This prediction is in the table of designs that `advise.show` prints below.
@@ -46,7 +46,7 @@ def show_calibration(calibration: Calibration, console: Terminal) -> None:
 
 def show_validation(validation: Validation, console: Terminal) -> None:
     """Print the scorecard of the model, and write its report."""
-    peaks = _peaks_table("point")
+    peaks = _errors_table("Peaks in requests/s", "point")
     for study in validation.studies:
         if study.points:
             peaks.add_row(Text(study.name, "bold"))
@@ -62,8 +62,7 @@ def show_validation(validation: Validation, console: Terminal) -> None:
 
 def _latencies_table(validation: Validation) -> Table:
     """Return the measured and the modelled mean latencies. The report has the percentiles, too."""
-    columns = *numbers("measured", "model", "error"), Column("fit", no_wrap=True)
-    table = titled_table("Mean latencies in ms", "point", *columns, padding=(0, 1, 0, 0))
+    table = _errors_table("Mean latencies in ms", "point")
     for study in validation.studies:
         means = [latency for latency in study.latencies if latency.statistic is Statistic.MEAN]
         if means:
@@ -128,10 +127,10 @@ def _print_claims(group: Group, scores: Sequence[Score], console: Terminal) -> N
         console.print(Text(f"{mark} {remark}", "dim"))
 
 
-def _peaks_table(*first_headers: str) -> Table:
-    """Return an empty table for `_point_cells`, whose first columns have these headers."""
-    peak_columns = *numbers("measured", "model", "error"), Column("fit", no_wrap=True)
-    return titled_table("Peaks in requests/s", *first_headers, *peak_columns, padding=(0, 1, 0, 0))
+def _errors_table(title: str, *first_headers: str) -> Table:
+    """Return an empty table of measured and modelled values, with these first columns."""
+    columns = *numbers("measured", "model", "error"), Column("fit", no_wrap=True)
+    return titled_table(title, *first_headers, *columns, padding=(0, 1, 0, 0))
 
 
 def _point_cells(point: ValidationPoint, *, has_error: bool) -> list[Text | str]:
