@@ -215,12 +215,12 @@ def kill_actors(actors: Collection[Any]) -> None:
     for actor in actors:
         ray.kill(actor)
     # A call fails as soon as Ray knows that the actor is gone.
-    wait_for_exit([start_call(actor, RunActor.wait_for_failure) for actor in actors])
+    call_and_wait(actors, RunActor.wait_for_failure)
 
 
-def wait_for_exit(calls: list[Any]) -> None:
-    """Wait until calls have returned or failed, for a limited time."""
-    if calls:
+def call_and_wait(actors: Iterable[Any], method: ActorMethod[[], object]) -> None:
+    """Call actors, and wait until the calls have returned or failed, for a limited time."""
+    if calls := [start_call(actor, method) for actor in actors]:
         ray.wait(calls, num_returns=len(calls), timeout=STOP_TIMEOUT_S)
 
 

@@ -17,7 +17,7 @@ from collections.abc import Collection, Iterable, Sequence
 from itertools import chain
 from typing import NamedTuple, Self
 
-from actors.cluster.demand import Demand, Fit, Nodes
+from actors.cluster.demand import Demand, Fit, Nodes, free_part
 
 ID_DIGITS = 6
 """How many final digits of a node's id identify it in results."""
@@ -127,9 +127,9 @@ class _Planner(NamedTuple):
             return None
         hosts_on = Counter(hosts)
         spare_cpus = {
-            name: node.cpus - hosts_on[name]
-            for name, node in self.nodes.items()
-            if node.cpus > hosts_on[name] and self.demand.clients.matches(node.labels)
+            name: node.cpus
+            for name, node in free_part(self.nodes, hosts_on).items()
+            if self.demand.clients.matches(node.labels)
         }
         if not spare_cpus:
             return None

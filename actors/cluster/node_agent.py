@@ -21,7 +21,7 @@ from ray.exceptions import RayError
 
 from actors import operating_system
 from actors.cluster import ray_nodes
-from actors.cluster.actor_group import failure_reason, kill_actors, wait_for_exit
+from actors.cluster.actor_group import call_and_wait, failure_reason, kill_actors
 from actors.cluster.actor_pool import ActorKind
 from actors.cluster.errors import ClusterError
 from actors.cluster.ray_client import answer_of
@@ -139,8 +139,7 @@ class NodeAgents:
 
     def clean_up_run(self) -> None:
         """Have all agents remove the files of the run that is over."""
-        actors = self._actors.values()
-        wait_for_exit([start_call(actor, NodeAgent.clean_up_run) for actor in actors])
+        call_and_wait(self._actors.values(), NodeAgent.clean_up_run)
 
     def shut_down(self) -> None:
         """Stop all agents, which remove their directories."""
@@ -149,7 +148,7 @@ class NodeAgents:
         if actors and ray_nodes.is_ray_gone():
             return  # They are gone, too, and calls to Ray would end this process.
         try:
-            wait_for_exit([start_call(actor, NodeAgent.shut_down) for actor in actors])
+            call_and_wait(actors, NodeAgent.shut_down)
         finally:
             kill_actors(actors)
 

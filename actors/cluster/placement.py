@@ -155,7 +155,7 @@ class PlacementGroups:
         """Raise ClusterError if the run would not survive the loss of the node of a host."""
         hosts = list(self._nodes["hosts"].values())
         node = self._nodes["hosts"][host]
-        if ray_nodes.is_head(node):
+        if self._reachable[node].is_head:
             why = "Ray's head runs there"
         elif node == ray.get_runtime_context().get_node_id():
             why = "the command itself runs there"
@@ -236,11 +236,7 @@ class PlacementGroups:
         clients = self._demand.client_actors
         selector = self._demand.clients
         hosts_on = Counter(self._nodes["hosts"].values())
-        free = {
-            node_id: node._replace(cpus=node.cpus - hosts_on[node_id])
-            for node_id, node in nodes.items()
-            if node.cpus > hosts_on[node_id]
-        }
+        free = free_part(nodes, hosts_on)
         if shortage := describe_shortage([selector] * clients, free, "CPUs"):
             raise ClusterError(f"client actors need {shortage}")
         allowed = matching_nodes(free, selector)

@@ -46,19 +46,17 @@ def worker_count() -> int:
 
 def ip_addresses(selectors: Sequence[NodeSelector]) -> list[str]:
     """Return the addresses of the usable nodes that match any selector, in order and each once."""
-    addresses = {
-        node["NodeManagerAddress"]
-        for node in _usable_records()
-        if any(selector.matches(node["Labels"]) for selector in selectors)
-    }
+    addresses = {address for address, _ in ports(selectors).values()}
     return sorted(addresses, key=lambda address: (len(address), address))  # So .9 precedes .10.
 
 
-def ports(selector: NodeSelector) -> dict[str, tuple[str, int]]:
-    """Return the address and the port of Ray on each usable node that matches, by id."""
+def ports(selectors: Sequence[NodeSelector]) -> dict[str, tuple[str, int]]:
+    """Return the address and the port of Ray on each usable node that matches any, by id."""
+    usable = _usable_records()
     return {
         node["NodeID"]: (node["NodeManagerAddress"], node["NodeManagerPort"])
-        for node in _usable_records()
+        for selector in selectors
+        for node in usable
         if selector.matches(node["Labels"])
     }
 
@@ -90,12 +88,6 @@ async def diagnose(node_id: str) -> str:
         return ""
     ip, port = node["NodeManagerAddress"], node["NodeManagerPort"]
     return f"its node {ip} cannot be reached at port {port}"
-
-
-def is_head(node_id: str) -> bool:
-    """Return whether Ray's control plane runs on a node."""
-    node = _find_record(node_id)
-    return node is not None and _HEAD_RESOURCE in node["Resources"]
 
 
 def is_ray_there() -> bool:

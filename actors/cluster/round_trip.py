@@ -28,7 +28,7 @@ def round_trip_s(selectors: Sequence[NodeSelector]) -> float:
 
     Return 0 if there is only one, or if it cannot be measured. The run itself reports lost nodes.
     """
-    ports = {node: port for each in selectors for node, port in ray_nodes.ports(each).items()}
+    ports = ray_nodes.ports(selectors)
     if len(ports) < 2:
         return 0.0
     first, *others = ports

@@ -15,6 +15,7 @@ class FakeNode(NamedTuple):
 
     cpus: int
     label: str = "any"
+    is_head: bool = False
 
 
 class Scheduler:
@@ -43,7 +44,7 @@ class Scheduler:
 
     async def _reachable(self) -> dict[str, RayNode]:
         return {
-            f"n{number}": RayNode({"is": node.label}, node.cpus)
+            f"n{number}": RayNode({"is": node.label}, node.cpus, is_head=node.is_head)
             for number, node in enumerate(self.nodes)
             if node.cpus
         }

@@ -69,11 +69,7 @@ class HostActor(RunActor):
 
     async def reserve(self, version: str, is_local: bool) -> Host:
         """Return the host, with a folder and ports. Raise ClusterError unless it has `version`."""
-        try:
-            installed = installed_version(self._config)
-        except NotInstalledError as error:
-            raise ClusterError(str(error)) from error
-        if installed != version:
+        if (installed := version_here(self._config)) != version:
             mismatch = f"its node has version {installed}, but this command has {version}"
             raise ClusterError(f"{mismatch}; install the same version on all nodes")
         ip = LOOPBACK if is_local else ray.util.get_node_ip_address()
@@ -229,6 +225,14 @@ class SystemClientActor(LoadActor):
     async def read_back(self, requests: Rows) -> Rows:
         """Read the keys of `requests`. Return the rows that were answered, with their replies."""
         return await self._node.read_back(requests)
+
+
+def version_here(config: WorkloadConfig) -> str:
+    """Return the version of a run's system on this node. Raise ClusterError if it has none."""
+    try:
+        return installed_version(config)
+    except NotInstalledError as error:
+        raise ClusterError(str(error)) from error
 
 
 def _deployment_of(config: WorkloadConfig, hosts: Sequence[Host]) -> Deployment:

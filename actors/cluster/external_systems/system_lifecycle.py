@@ -11,14 +11,14 @@ from collections.abc import Collection, Iterable
 import ray
 
 from actors.cluster import ray_nodes
-from actors.cluster.actor_group import wait_for_exit
+from actors.cluster.actor_group import call_and_wait
 from actors.cluster.actor_lifecycle import START_TIMEOUT_S, ActorClasses, ActorLifecycle
 from actors.cluster.errors import ClusterError
-from actors.cluster.external_systems.system_actors import HostActor, SystemClientActor
+from actors.cluster.external_systems.system_actors import HostActor, SystemClientActor, version_here
 from actors.cluster.run_actors import RunActor
 from actors.cluster.topology import addresses
 from actors.protocols.types import NodeId, View
-from actors.systems.registry import SYSTEMS, NotInstalledError, installed_version
+from actors.systems.registry import SYSTEMS
 from actors.transport.remote_methods import start_call
 
 SYSTEM_ACTORS: ActorClasses = {
@@ -40,10 +40,7 @@ class SystemLifecycle(ActorLifecycle):
 
     async def start_all(self) -> None:
         """Start all hosts, wait for a leader, and connect the clients. Raise ClusterError."""
-        try:
-            version = installed_version(self._config)
-        except NotInstalledError as error:
-            raise ClusterError(str(error)) from error
+        version = version_here(self._config)
         group = self.group
         everyone = addresses(self._config)
         await self._place(everyone)
@@ -158,9 +155,7 @@ class SystemLifecycle(ActorLifecycle):
         try:
             # If Ray is gone, the guardian shell of each `HostProcess` cleans up instead.
             if not ray_nodes.is_ray_gone():
-                hosts = [
-                    self.group.members[host].handle for host in self.group.with_role("replica")
-                ]
-                wait_for_exit([start_call(host, HostActor.shut_down) for host in hosts])
+                hosts = [self.group.members[host] for host in self.group.with_role("replica")]
+                call_and_wait([host.handle for host in hosts], HostActor.shut_down)
         finally:
             super().close()

@@ -6,7 +6,6 @@ from types import SimpleNamespace
 import pytest
 
 from actors.cluster import placement as place_module
-from actors.cluster import ray_nodes as nodes_module
 from actors.cluster.cluster import Cluster
 from actors.cluster.errors import ClusterError
 from actors.cluster.layout import Layout
@@ -268,9 +267,9 @@ def test_a_lost_node_is_replaced_by_others(
 def test_a_node_that_a_run_needs_cannot_be_killed(
     monkeypatch: pytest.MonkeyPatch, hosts: list[str], head: str, driver: str, reason: str
 ) -> None:
-    place = _placed(Scheduler(monkeypatch, [FakeNode(8)] * 4, hosts))
+    nodes = [FakeNode(8, is_head=f"n{number}" == head) for number in range(4)]
+    place = _placed(Scheduler(monkeypatch, nodes, hosts))
     context = SimpleNamespace(get_node_id=lambda: driver)
-    monkeypatch.setattr(nodes_module, "is_head", lambda node: node == head)
     monkeypatch.setattr(place_module.ray, "get_runtime_context", lambda: context)
     with pytest.raises(ClusterError) as raised:
         place.check_node_can_be_killed(1)

@@ -63,10 +63,13 @@ def test_a_node_that_does_not_answer_is_unreachable(monkeypatch: pytest.MonkeyPa
 
 
 def test_the_addresses_belong_to_the_selected_nodes(monkeypatch: pytest.MonkeyPatch) -> None:
-    _fake_node(monkeypatch, Resources={"CPU": 2.0})
+    _fake_node(monkeypatch, Resources={"CPU": 2.0}, NodeManagerPort=1)
     (node,) = ray_nodes.ray.nodes()
     racks = [("192.0.2.10", "a"), ("192.0.2.9", "b"), ("192.0.2.9", "a"), ("192.0.2.1", "c")]
-    known = [{**node, "NodeManagerAddress": ip, "Labels": {"rack": rack}} for ip, rack in racks]
+    known = [
+        {**node, "NodeID": ip + rack, "NodeManagerAddress": ip, "Labels": {"rack": rack}}
+        for ip, rack in racks
+    ]
     monkeypatch.setattr(ray_nodes.ray, "nodes", lambda: known)
     assert ray_nodes.ip_addresses(parse_for_hosts("rack=a; rack=b")) == ["192.0.2.9", "192.0.2.10"]
 
