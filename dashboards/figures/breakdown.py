@@ -24,21 +24,19 @@ from dashboards.figures.drawing.horizontal_bars import (
 from dashboards.figures.drawing.layout import AUTOMATIC, Layout, Panel, View, place_settings
 from dashboards.figures.serving_hosts import Split, host_groups, needed_split
 from dashboards.figures.style import theme
-from experiments.analysis import LOADS, reference_order, usual_load
+from experiments.analysis import LOADS, is_at_reference_rate, usual_load
 from experiments.errors import InputError
 from experiments.schema import (
     ALL,
     PHASE_COLUMNS,
     PHASES,
-    POINT,
+    RATE,
     SLOWEST,
     Phase,
-    as_asked,
-    at_rates,
+    design_numbers,
     has_peaks,
     has_rates,
     mean_phases,
-    varying,
 )
 from experiments.suite import one_of
 from experiments.text import OVERLOADED, format_three_digits, setting_phrase
@@ -149,7 +147,7 @@ def _place(runs: pd.DataFrame, view: View) -> Layout:
     if view.columns or load in (view.rows, *view.where):
         return place_settings(runs, view, x="")
     if has_rates(runs):
-        return _place_rates(at_rates(runs), reference_order(runs), view)
+        return _place_rates(runs, view)
     if has_peaks(runs):
         return _place_search(runs, view)
     curves = split_into_curves(runs, load)
@@ -176,13 +174,11 @@ def _place_search(runs: pd.DataFrame, view: View) -> Layout:
     return replace(_side_by_side("clients", {"lowest load": lowest, "peak": peak}), tuning=tuning)
 
 
-def _place_rates(runs: pd.DataFrame, preferred_rps: Sequence[float], view: View) -> Layout:
+def _place_rates(runs: pd.DataFrame, view: View) -> Layout:
     """Put the reference rate beside each protocol's highest rate, if that is another one."""
-    rates, asked = runs[_RATE], as_asked(runs)
-    designs = asked.groupby(varying(asked, [key for key in POINT if key != _RATE])).ngroup()
-    ranks = rates.map(preferred_rps.index)
-    is_reference = ranks == ranks.groupby(designs).transform("min")
-    is_highest = rates == rates.groupby(designs).transform("max")
+    rates, is_reference = runs[_RATE], is_at_reference_rate(runs)
+    highest_rps = rates.groupby(design_numbers(runs)).transform("max")
+    is_highest = (runs["peak_role"] == RATE) & (rates == highest_rps)
     if is_reference.equals(is_highest):
         return place_settings(runs[is_reference], view, x="", pooled=[_RATE])
     reference, highest = (

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 import pandas as pd
 
 from experiments.schema.measures import THROUGHPUT
-from experiments.schema.peak_roles import AT, as_asked, at_rates, has_rates
+from experiments.schema.peak_roles import AT, RATE, as_asked, at_rates, design_numbers, has_rates
 from experiments.schema.points import POINT, varying
 from experiments.schema.suite_order import named_by_suite
 
@@ -44,3 +44,10 @@ def reference_order(table: pd.DataFrame) -> list[float]:
         counts,
         key=lambda rate: (rate != named.first_rate_rps, -counts[rate], rate != expected_rps, rate),
     )
+
+
+def is_at_reference_rate(table: pd.DataFrame) -> "pd.Series[bool]":
+    """Return which runs or points have their design's first rate in `reference_order`."""
+    rank_of = {rate: rank for rank, rate in enumerate(reference_order(table))}
+    ranks = table["arrival_rate_rps"].map(rank_of).where(table["peak_role"] == RATE)
+    return ranks == ranks.groupby(design_numbers(table)).transform("min")

@@ -24,6 +24,7 @@ if TYPE_CHECKING:
         RATE,
         as_asked,
         at_rates,
+        design_numbers,
         has_peaks,
         has_rates,
         with_most_clients,

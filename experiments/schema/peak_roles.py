@@ -130,6 +130,12 @@ def at_rates(table: pd.DataFrame) -> pd.DataFrame:
     return table[table["peak_role"] == RATE]
 
 
+def design_numbers(table: pd.DataFrame) -> "pd.Series[int]":
+    """Return a number for each run or point. A peak and all its request rates share one."""
+    asked = as_asked(table)
+    return asked.groupby(varying(asked, (k for k in POINT if k != "arrival_rate_rps"))).ngroup()
+
+
 def with_most_clients(table: pd.DataFrame) -> pd.DataFrame:
     """Return the runs or points at peaks or, without any, those with the most clients."""
     if has_peaks(table):

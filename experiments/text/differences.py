@@ -7,14 +7,16 @@ from typing import NamedTuple
 import pandas as pd
 
 from actors.notation.formatting import counted, joined
-from actors.protocols.registry import PROTOCOLS
 from experiments.analysis import regressions
 from experiments.analysis.sweep_pair import SweepPair
 from experiments.analysis.variation import only_follows, without_implied
 from experiments.schema import suite_order
 from experiments.schema.peak_roles import as_asked
 from experiments.schema.points import POINT
+from experiments.schema.rows import runs_in
 from experiments.suite.derived import FOLLOWERS
+from experiments.suite.run_config import config_of
+from experiments.suite.scope import applies
 from experiments.text import setting_names
 
 NO_DIFFERENCE = "Settings, code, versions and machine are the same."
@@ -141,8 +143,7 @@ def _of_settings(
 def _has_only_followed(key: str, runs: pd.DataFrame) -> bool:
     """Return whether a setting differs only because another does, among the runs that read it."""
     if key in FOLLOWERS.values():  # In older results they did not follow, for any protocol.
-        built_in = PROTOCOLS.built_in()
-        runs = runs[~runs["protocol"].isin([n for n, p in built_in.items() if not p.orders_ids])]
+        runs = runs.loc[[applies(key, config_of(run)) for run in runs_in(runs)]]
     return only_follows(runs, key)
 
 

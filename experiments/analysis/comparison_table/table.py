@@ -20,12 +20,12 @@ from experiments.analysis.estimates.cell import Cell
 from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.ratio import Ratio
 from experiments.analysis.estimates.speedups import best_of, falls_short_of_peak
-from experiments.analysis.reference_rate import reference_order
+from experiments.analysis.reference_rate import is_at_reference_rate
 from experiments.analysis.variation import rows_of
 from experiments.schema import suite_order
 from experiments.schema.bottleneck import Bottleneck
 from experiments.schema.measures import DOWNTIME, MEASURES
-from experiments.schema.peak_roles import AT, BEST, RATE, TRIAL, as_asked
+from experiments.schema.peak_roles import AT, BEST, RATE, TRIAL, as_asked, has_rates
 from experiments.schema.points import CHOSEN, FOLDER
 from experiments.schema.rows import Point, cell, points_in
 from experiments.schema.variants import with_variants
@@ -33,6 +33,7 @@ from experiments.schema.variants import with_variants
 REGION = "region"
 """An extra column of points: the client region whose latencies the point holds."""
 
+_AT_REFERENCE_RATE = "is_at_reference_rate"
 
 Values = tuple[Any, ...]
 
@@ -114,7 +115,7 @@ class ComparisonTable:
         self.is_folded = question.subject != question.load
         self.keys = self._combination if self.is_folded else self._with_load
         """The settings that tell the `rows` of one protocol apart."""
-        self._rates_rps = reference_order(points)
+        self.has_rates = has_rates(points)
 
     @property
     def rows(self) -> Sequence[Row]:
@@ -160,7 +161,8 @@ class ComparisonTable:
     def _curves(self) -> Mapping[tuple[Values, Values], list[Point]]:
         """The points of each contender and combination, ordered by load."""
         points = self.points.sort_values(self.question.load, kind="stable")
-        if self._rates_rps:  # A peak has no rate, but is the highest load.
+        if self.has_rates:  # A peak has no rate, but is the highest load.
+            points[_AT_REFERENCE_RATE] = is_at_reference_rate(points)
             points = points.sort_values("peak_role", key=lambda role: role != RATE, kind="stable")
         asked = as_asked(points)
         contenders = rows_of(asked, self.question.contender.keys)
@@ -198,7 +200,7 @@ class ComparisonTable:
         point = point or row.highest
         load = self.question.load
         # Peaks are compared with each other, although each has its own number of clients.
-        is_chosen = load in point["tuned"].split() or bool(self._rates_rps)
+        is_chosen = load in point["tuned"].split() or self.has_rates
         is_found_peak = point["peak_role"] in (AT, BEST) and is_chosen
         settings = {**row.settings, load: CHOSEN if is_found_peak else cell(point, load)}
         is_below_peak = row.is_below_peak and point is row.highest and point["peak_role"] == AT
@@ -206,10 +208,8 @@ class ComparisonTable:
 
     def _reference(self, points: Sequence[Point]) -> Point | None:
         """Return the `Row.reference` among points that are ordered by load."""
-        by_rate = {each["arrival_rate_rps"]: each for each in points if each["peak_role"] == RATE}
-        if by_rate:
-            return by_rate[min(by_rate, key=self._rates_rps.index)]
-        return None if self._rates_rps and points[0]["peak_role"] in (AT, TRIAL) else points[0]
+        point = next((each for each in points if each.get(_AT_REFERENCE_RATE)), points[0])
+        return None if self.has_rates and point["peak_role"] in (AT, TRIAL) else point
 
     def _linked(self, rows: Iterable[Row], keys: Sequence[str]) -> list[Row]:
         """Return rows in order, each with its `baseline` and its `origin`."""
