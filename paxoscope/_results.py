@@ -108,6 +108,7 @@ class Results:
 
         - The varied settings, the protocol, and the load of the highest throughput.
         - `latency_at_clients` or `latency_at_arrival_rate_rps`: the load for the latency columns.
+          With `load = "auto"`, the costs per request are at this rate, too.
         - `limited_by`: the bottleneck, such as "uplink of the leader".
         - `vs_protocol` and `vs_first`: the main measure relative to the first protocol and to the
           subject's first value, respectively. Their `_direction` is "better", "worse", "tie" or

@@ -26,7 +26,6 @@ from experiments.analysis import (
     Marking,
     Row,
     Sweep,
-    is_latency,
     is_quantity,
     swept_settings,
 )
@@ -155,15 +154,15 @@ def _number_columns(table: ComparisonTable, percentile: str) -> list[_NumberColu
     marking, titles = Marking(table, rows), _measure_titles(table, percentile)
     groups = group_headings(rows) if has_rates(table.points) else ("", "")
     columns = [
-        _NumberColumn(groups[is_latency(measure)], title, marking.of_measure(measure))
+        _NumberColumn(groups[table.needs_equal_load(measure)], title, marking.of_measure(measure))
         for measure, title in titles.items()
     ]
-    other = THROUGHPUT if is_latency(main) else MEDIAN
+    other = THROUGHPUT if table.needs_equal_load(main) else MEDIAN
     for measure in [main, other] if any(groups) else [main]:
         for base, ratio_of in Names(table).ratios(rows, measure):
             title = f"{measure_heading(measure)} ratio (vs. {base})"
             marks = marking.of_ratios(ratio_of, measure)
-            columns.append(_NumberColumn(groups[is_latency(measure)], title, marks))
+            columns.append(_NumberColumn(groups[table.needs_equal_load(measure)], title, marks))
     return sorted(columns, key=lambda column: groups.index(column.group))
 
 

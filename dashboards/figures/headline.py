@@ -25,7 +25,6 @@ from experiments.analysis import (
     PROTOCOL,
     REGION,
     Question,
-    is_latency,
     with_roles,
 )
 from experiments.errors import InputError
@@ -92,10 +91,9 @@ def latency(points: pd.DataFrame, view: View = AUTOMATIC, subject: str = "") -> 
         raise InputError(f"percentile {percentile!r}: {one_of(percentile, offered)}")
     further = {} if offered[percentile] == MEDIAN else {percentile: offered[percentile]}
     question = Question.of(points, subject)
-    layout = _place_latencies(with_roles(points, question), question, view)
+    layout = _place_at_equal_load(with_roles(points, question), question, view)
     x = ThroughputAxis(layout) if is_against_throughput(layout) else None
-    load, *other_loads = {load_phrase(point) for point in points_in(layout.points)}
-    title = latency.title if other_loads else f"{latency.title} at {load}"
+    title = _with_load(latency.title, layout)
     return measure_panels(title, layout, question.subject, MEDIAN, further, against=x)
 
 
@@ -127,13 +125,22 @@ def request_cost(
         raise InputError(f"measure {measure!r}: {one_of(measure, COSTS)}")
     question = Question.of(points, subject)
     points = with_roles(points, question)
-    if is_latency(measure):
-        layout = _place_latencies(points, question, view)
+    title = MEASURES[measure].label
+    if MEASURES[measure].needs_equal_load(has_rates=has_rates(points)):
+        layout = _place_at_equal_load(points, question, view)
+        title = _with_load(title, layout)
     elif _shows_rows(points, question, view):
         layout = _place_rows(points[points[IS_HIGHEST]], question, view)
+        title += " at the peak"
     else:
         layout = place(points, question, view)
-    return _draw(MEASURES[measure].label, layout, question, measure)
+    return _draw(title, layout, question, measure)
+
+
+def _with_load(title: str, layout: Layout) -> str:
+    """Add the load to a title, if all points share it."""
+    load, *other_loads = {load_phrase(point) for point in points_in(layout.points)}
+    return title if other_loads else f"{title} at {load}"
 
 
 def _draw(title: str, layout: Layout, question: Question, measure: str) -> go.Figure:
@@ -174,7 +181,7 @@ def _place_rows(points: pd.DataFrame, question: Question, view: View) -> Layout:
     return replace(place(points.assign(peak_role=""), question, view), tuning="")
 
 
-def _place_latencies(points: pd.DataFrame, question: Question, view: View) -> Layout:
+def _place_at_equal_load(points: pd.DataFrame, question: Question, view: View) -> Layout:
     if has_whole_curves(points, question) or not _shows_rows(points, question, view):
         return place(at_rates(points) if has_rates(points) else points, question, view)
     references = points[points[IS_REFERENCE]]

@@ -7,6 +7,9 @@ differ between A and B, since their effect is what is being compared. Some setti
 `compare` gives each point a verdict on its measures. `changes` lists the settings, code and
 machine that differ between A and B, and `Comparison` holds both tables.
 
+A point is judged only by the measures that are compared at its load: a searched peak by its
+throughput, and the reference rate by its latency.
+
 The relative change of a measure is B's median divided by A's, less 1. That ratio, its interval and
 the test for a difference match the comparison table.
 """
@@ -29,7 +32,8 @@ from experiments.analysis.variation import swept_settings
 from experiments.errors import ArgumentError, InputError
 from experiments.metrics.health import failure_reason
 from experiments.metrics.offered_load import sustained_load
-from experiments.schema.peak_roles import LOWER_LOADS, as_asked
+from experiments.schema.measures import MEASURES
+from experiments.schema.peak_roles import LOWER_LOADS, RATE, as_asked, is_searched_peak
 from experiments.schema.points import CHOSEN
 from experiments.schema.rows import Point, Run, cell, runs_in
 from experiments.schema.validity import is_valid_run
@@ -55,7 +59,7 @@ VERDICTS: Sequence[str] = get_args(Label)
 
 - lost: A has valid runs of the point, but all runs of B failed.
 - unclear: the change is beyond the threshold, but its interval includes 0.
-- within: nothing got worse beyond the threshold, and at most one measure got better.
+- within: nothing got worse beyond the threshold, and not every deciding measure got better.
 """
 
 _LABELS: Mapping[Verdict | None, Label] = {
@@ -76,6 +80,10 @@ _VALUES_SHOWN = 4
 
 _SETTINGS = (*DEFAULT_POINT_KEYS, *CONFIGURATION_COLUMNS)
 
+_IS_PEAK = "is_searched_peak"
+_IS_RATE = "is_at_rate"
+"""Extra columns of runs. They keep the role of a run, which `as_asked` erases."""
+
 _PointKey = tuple[Any, ...]
 """The values of the settings that distinguish points."""
 
@@ -95,7 +103,8 @@ class Comparison:
     """One row per point, the worst first, with its `verdict`.
 
     Each measure has its median on both sides and its relative change, such as `throughput_rps_a`,
-    `throughput_rps_b` and `throughput_rps_change`. A change of 0.1 is a 10% increase.
+    `throughput_rps_b` and `throughput_rps_change`. A change of 0.1 is a 10% increase. It is nan for
+    a measure that is not compared at the point's load, such as the latency at a searched peak.
     """
     changes: pd.DataFrame
     """The settings, code, versions and machine that differ between A and B."""
@@ -157,13 +166,14 @@ def compare(
     - `point`, which is its name, and the settings that distinguish points.
     - `runs_a`, `runs_b`: the number of runs. `repeats_a`, `repeats_b`: how many of them are valid.
     - `failures_b`: why the other runs of B are not valid.
+    - `compared`: the `COMPARED_METRICS` that are compared at its load, separated by spaces.
     - For each of `COMPARED_METRICS`:
       - `<measure>_a`, `<measure>_b`: the medians.
       - `<measure>_a_text`, `<measure>_b_text`: the medians as text, with the mark of a bound.
-      - `<measure>_change`: the relative change; inf from 0, and nan if it was not measured.
+      - `<measure>_change`: the relative change; inf from 0, nan if not measured or `compared`.
       - `<measure>_change_low`, `<measure>_change_high`: its interval; nan from 0, too.
-    - For each of `DECIDING_METRICS`, `<measure>_verdict`.
-    - `verdict`: the worst of those verdicts, unless the point is lost or only one side has it.
+    - For each of `DECIDING_METRICS`, `<measure>_verdict`; "not measured" unless it is `compared`.
+    - `verdict`: the worst of the compared ones, unless the point is lost or only one side has it.
     """
     runs_a, runs_b = _prepare_for_matching(runs_a, runs_b)
     keys = _matching_keys(runs_a, runs_b)
@@ -171,7 +181,11 @@ def compare(
     points = sorted(points_a | points_b)
     sides_a = _build_sides([points_a.get(point, []) for point in points])
     sides_b = _build_sides([points_b.get(point, []) for point in points])
-    rows = [_compare_point(keys, a, b, threshold) for a, b in zip(sides_a, sides_b, strict=True)]
+    with_rates = bool(runs_a[_IS_RATE].any() or runs_b[_IS_RATE].any())
+    rows = [
+        _compare_point(keys, a, b, _compared_measures(a, b, has_rates=with_rates), threshold)
+        for a, b in zip(sides_a, sides_b, strict=True)
+    ]
     rows.sort(key=_sort_key)
     return pd.DataFrame(rows)
 
@@ -270,7 +284,11 @@ def _prepare_for_matching(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> list[pd
     for runs, rates in ((runs_a, rates_a), (runs_b, rates_b)):
         is_at_reference = runs["arrival_rate_rps"].isin((shared or rates)[:1])
         kept = runs[is_at_reference | ~runs["peak_role"].isin(LOWER_LOADS)]
-        prepared.append(as_asked(_with_overload(kept)))
+        roles = {
+            _IS_PEAK: [is_searched_peak(run) for run in runs_in(kept)],
+            _IS_RATE: kept["peak_role"] == RATE,
+        }
+        prepared.append(as_asked(_with_overload(kept)).copy().assign(**roles))
     return prepared
 
 
@@ -325,7 +343,23 @@ def _build_sides(runs_by_point: Sequence[Sequence[Run]]) -> list[_Side]:
     return list(map(_Side, runs_by_point, valid_by_point, summarise(valid_by_point)))
 
 
-def _compare_point(keys: Sequence[str], a: _Side, b: _Side, threshold: float) -> _Row:
+def _compared_measures(a: _Side, b: _Side, *, has_rates: bool) -> list[str]:
+    """Return the `COMPARED_METRICS` that are compared at the load of a point."""
+    runs = [*a.runs, *b.runs]
+    at_equal_load = [
+        key for key in COMPARED_METRICS if MEASURES[key].needs_equal_load(has_rates=has_rates)
+    ]
+    if any(cell(run, _IS_PEAK) for run in runs):
+        return [key for key in COMPARED_METRICS if key not in at_equal_load]
+    # A sustained throughput is just the offered rate.
+    if all(cell(run, _IS_RATE) and not run["overloaded"] > 0 for run in runs):
+        return at_equal_load
+    return list(COMPARED_METRICS)
+
+
+def _compare_point(
+    keys: Sequence[str], a: _Side, b: _Side, compared: Sequence[str], threshold: float
+) -> _Row:
     """Return the row of a point; one side may have no runs."""
     first_run = (a.runs or b.runs)[0]
     settings = (f"{key}={format_value(cell(first_run, key))}" for key in keys or DEFAULT_POINT_KEYS)
@@ -338,19 +372,22 @@ def _compare_point(keys: Sequence[str], a: _Side, b: _Side, threshold: float) ->
         "repeats_a": len(a.valid),
         "repeats_b": len(b.valid),
         "failures_b": "; ".join(map(format_value, dict.fromkeys(failures))),
+        "compared": " ".join(compared),
     }
     for measure in COMPARED_METRICS:
-        row |= _change_columns(measure, a, b)
+        times = _times(measure, a, b) if measure in compared else Estimate.single(math.nan)
+        row |= _change_columns(measure, a, b, times)
     verdicts = {
-        f"{measure}_verdict": _LABELS[_judge_measure(measure, a, b, threshold)]
+        measure: _LABELS[_judge_measure(measure, a, b, threshold)]
         for measure in DECIDING_METRICS
+        if measure in compared
     }
-    return row | verdicts | {"verdict": _judge_point(row, list(verdicts.values()))}
+    row |= {f"{key}_verdict": verdicts.get(key, _LABELS[None]) for key in DECIDING_METRICS}
+    return row | {"verdict": _judge_point(row, list(verdicts.values()))}
 
 
-def _change_columns(measure: str, a: _Side, b: _Side) -> _Row:
+def _change_columns(measure: str, a: _Side, b: _Side, times: Estimate) -> _Row:
     before, after = (Estimate.of(side.point, measure) for side in (a, b))
-    times = _times(measure, a, b)
     return {
         f"{measure}_a": before.value,
         f"{measure}_b": after.value,

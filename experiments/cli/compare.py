@@ -115,9 +115,7 @@ def _render_points(points: Sequence[_Point]) -> Iterator[RenderableType]:
         yield Text.assemble((f"{verdict}: ", _STYLES.get(verdict, "")), (name, "bold"))
         if point["failures_b"]:
             yield Text(f"  invalid in B: {point['failures_b']}", "red")
-        yield _measure_grid(
-            [_measure_row(point, measure) for measure in regressions.COMPARED_METRICS]
-        )
+        yield _measure_grid([_measure_row(point, measure) for measure in point["compared"].split()])
 
 
 def _measure_row(point: _Point, measure: str) -> Sequence[Text]:

@@ -7,6 +7,8 @@ columns.toml describes all other columns.
 
 import math
 from collections.abc import Mapping
+from enum import Enum, auto
+from functools import partial
 from typing import Any, Final, NamedTuple
 
 import pandas as pd
@@ -21,6 +23,17 @@ MEDIAN = "latency_ms_p50"
 P99 = "latency_ms_p99"
 
 
+class ComparedAt(Enum):
+    """The load at which a measure is compared, among the loads of one protocol."""
+
+    PEAK = auto()
+    """The peak, or else the load with the highest throughput."""
+    RATE_OR_PEAK = auto()
+    """The reference rate, because peaks differ in their batching. Without one, as `PEAK`."""
+    RATE_OR_LOWEST_LOAD = auto()
+    """The reference rate, or else the lowest load. At a peak, it would only measure a queue."""
+
+
 class Measure(NamedTuple):
     """A number that each run measures."""
 
@@ -33,6 +46,13 @@ class Measure(NamedTuple):
     """The heading in tables of points, with the unit. They omit a measure that has none."""
     brief: str = ""
     """A shorter heading, for tables in the terminal."""
+    compared_at: ComparedAt = ComparedAt.PEAK
+
+    def needs_equal_load(self, *, has_rates: bool) -> bool:
+        """Return whether it is compared below the peaks, in a sweep with or without rates."""
+        if self.compared_at is ComparedAt.RATE_OR_PEAK:
+            return has_rates
+        return self.compared_at is ComparedAt.RATE_OR_LOWEST_LOAD
 
     @property
     def label(self) -> str:
@@ -45,6 +65,10 @@ class Measure(NamedTuple):
         return f"{self.label} ({self.unit})"
 
 
+_latency = partial(Measure, compared_at=ComparedAt.RATE_OR_LOWEST_LOAD)
+_cost = partial(Measure, compared_at=ComparedAt.RATE_OR_PEAK)
+
+
 def _as_modifier(label: str) -> str:
     """Hyphenate a label, as in "to-host latency", unless it already holds a compound."""
     return label.lower() if "-" in label else label.lower().replace(" ", "-")
@@ -54,7 +78,7 @@ def _latency_measure(percent: str, name: str) -> Measure:
     """Return the measure of a percentile, such as "99.9", of the latency of all requests."""
     meaning = f"{percent}% of the requests completed within this time"
     titles = f"p{percent} (ms)", f"p{percent} ms"
-    return Measure(f"latency_ms_p{percent.replace('.', '')}", name, "ms", meaning, *titles)
+    return _latency(f"latency_ms_p{percent.replace('.', '')}", name, "ms", meaning, *titles)
 
 
 def _operation_measure(kind: str, percent: str) -> Measure:
@@ -64,7 +88,7 @@ def _operation_measure(kind: str, percent: str) -> Measure:
         f"{percent}% completed within this time of being sent; nan unless replies can be checked"
     )
     column = f"{kind}_ms_p{percent.replace('.', '')}"
-    return Measure(column, f"{kind} latency, p{percent}", "ms", meaning, heading)
+    return _latency(column, f"{kind} latency, p{percent}", "ms", meaning, heading)
 
 
 _BY_OPERATION = [
@@ -82,38 +106,38 @@ _USAGE = (
 _ALL_MEASURES = (
     Measure("throughput_rps", "throughput", "requests/s", "answered in the measurement window",
             "Requests/s", "req/s"),
-    Measure("latency_ms_mean", "mean latency", "ms",
-            "from the first attempt, or an open-loop arrival, to the reply; exact, but unlike the "
-            "percentiles it excludes requests still pending when the window ends. It is marked "
-            "as a lower bound if Little's law shows that it omits a fifth of a closed loop's time"),
+    _latency("latency_ms_mean", "mean latency", "ms",
+             "from the first attempt, or an open-loop arrival, to the reply; exact, but unlike the "
+             "percentiles it excludes requests still pending when the window ends. It is marked as "
+             "a lower bound if Little's law shows that it omits a fifth of a closed loop's time"),
     _latency_measure("50", "median latency"),
     _latency_measure("95", "95th percentile latency"),
     _latency_measure("99", "99th percentile latency"),
     _latency_measure("99.9", "99.9th percentile latency"),
-    Measure("service_ms_p50", "service time, p50", "ms", "since sending; nan in a closed loop"),
-    Measure("service_ms_p99", "service time, p99", "ms", "since sending; nan in a closed loop"),
+    _latency("service_ms_p50", "service time, p50", "ms", "since sending; nan in a closed loop"),
+    _latency("service_ms_p99", "service time, p99", "ms", "since sending; nan in a closed loop"),
     *_BY_OPERATION,
     Measure("missed_read_share", "missed reads", "share", "found no value; nan if unchecked"),
     Measure("loading_share", "loading requests", "share", "still loaded the store; older results"),
-    Measure("cpu_us_per_request", "CPU of all hosts", "µs/request", "excluding the clients",
-            "CPU per request (µs)", "CPU µs/req"),
-    Measure("bytes_per_request", "network traffic", "bytes/request",
-            "sent by all hosts, to other hosts and to clients; with packet headers if they are "
-            "modelled, or if each host has its own network interface"),
-    Measure("bytes_per_request_leader_host", "leader's network traffic", "bytes/request",
-            "sent by the leader's host; nan without a single leader"),
-    Measure("messages_per_request", "message count", "messages/request",
-            "sent by all hosts, to other hosts and to clients; a batch is one message per "
-            "receiver; nan for external systems"),
-    Measure("messages_per_request_leader_host", "leader's message count", "messages/request",
-            "sent by the leader's host; nan without a single leader"),
+    _cost("cpu_us_per_request", "CPU of all hosts", "µs/request", "excluding the clients",
+          "CPU per request (µs)", "CPU µs/req"),
+    _cost("bytes_per_request", "network traffic", "bytes/request",
+          "sent by all hosts, to other hosts and to clients; with packet headers if they are "
+          "modelled, or if each host has its own network interface"),
+    _cost("bytes_per_request_leader_host", "leader's network traffic", "bytes/request",
+          "sent by the leader's host; nan without a single leader"),
+    _cost("messages_per_request", "message count", "messages/request",
+          "sent by all hosts, to other hosts and to clients; a batch is one message per "
+          "receiver; nan for external systems"),
+    _cost("messages_per_request_leader_host", "leader's message count", "messages/request",
+          "sent by the leader's host; nan without a single leader"),
     *(
-        Measure(phase.column, f"{_as_modifier(phase.label)} latency", "ms",
-                f"mean time {phase.meaning}; nan without a latency breakdown")
+        _latency(phase.column, f"{_as_modifier(phase.label)} latency", "ms",
+                 f"mean time {phase.meaning}; nan without a latency breakdown")
         for phase in PHASES
     ),
     Measure("in_flight", "requests in flight", "count", "arrived and not answered, on average"),
-    Measure("lag_ms", "lag of the modelled hosts", "ms", "mean lag of the slowest actor"),
+    _latency("lag_ms", "lag of the modelled hosts", "ms", "mean lag of the slowest actor"),
     Measure("leaderless_s", "election time", "s",
             "longest time from a fault that stopped or isolated the leader until another replica "
             "led; nan if that never happened", "Election (s)", "election s"),

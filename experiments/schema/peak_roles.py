@@ -17,6 +17,7 @@ from pandas.api.types import is_numeric_dtype
 
 from experiments.schema.bottleneck import DELAYS
 from experiments.schema.points import CHOSEN, POINT, varying, without_plans
+from experiments.schema.rows import RunOrPoint
 from experiments.schema.validity import is_valid
 from experiments.suite import AUTO
 
@@ -113,6 +114,12 @@ def _unconfirmed_peaks(runs: pd.DataFrame, is_trial: "pd.Series[bool]") -> list[
 def has_peaks(table: pd.DataFrame) -> bool:
     """Return whether a search has chosen the number of clients of any run or point."""
     return bool(_has_chosen_load(table).any())
+
+
+def is_searched_peak(row: RunOrPoint) -> bool:
+    """Return whether a run or a point is a closed loop whose clients a search chose for a peak."""
+    is_peak = row["peak_role"] in (AT, TRIAL) and not row["arrival_rate_rps"]
+    return is_peak and row["tuned"].startswith("clients")
 
 
 def without_lower_loads(table: pd.DataFrame) -> pd.DataFrame:

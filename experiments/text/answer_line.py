@@ -14,10 +14,17 @@ from experiments.analysis.comparison_table.answer_form import (
     Speedup,
 )
 from experiments.analysis.comparison_table.marks import Marking
-from experiments.analysis.comparison_table.table import REGION, ComparisonTable, Row, is_latency
+from experiments.analysis.comparison_table.table import REGION, ComparisonTable, Row
 from experiments.analysis.estimates.ratio import TIE, TIE_SHARE, Ratio
 from experiments.schema import suite_order
-from experiments.schema.measures import DOWNTIME, DOWNTIME_PARTS, MEASURES, MEDIAN, THROUGHPUT
+from experiments.schema.measures import (
+    DOWNTIME,
+    DOWNTIME_PARTS,
+    MEASURES,
+    MEDIAN,
+    THROUGHPUT,
+    ComparedAt,
+)
 from experiments.schema.points import FOLDER
 from experiments.text.names import Names
 from experiments.text.numbers import cell_text, marked, measure_name, ratio_text
@@ -131,8 +138,12 @@ class _Writer:
             rows, measure = [row for row, _ in form.changes], form.changes[0].ratio.cell.measure
         has_loads = any(row.loads for row in rows)
         is_peak = has_loads or any(row.highest["tuned"] for row in rows)
-        if is_latency(measure) and has_loads:
+        if self._table.needs_equal_load(measure):
+            if not has_loads:
+                return []
             otherwise = "at their lowest loads"
+        elif MEASURES[measure].compared_at is ComparedAt.RATE_OR_PEAK and is_peak:
+            return ["at the highest throughput"]
         elif measure == THROUGHPUT and not is_peak:
             rows, otherwise = self._table.rows, "at the given loads"
         else:

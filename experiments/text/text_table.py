@@ -170,6 +170,7 @@ class _Columns:
         self._names = Names(table)
         self._marking = Marking(table, rows)
         self._has_loads = any(row.loads for row in rows)
+        self._is_main_at_reference = table.needs_equal_load(table.question.measure)
 
     def __iter__(self) -> Iterator[Column]:
         table, rows = self._table, self._rows
@@ -185,7 +186,7 @@ class _Columns:
         peak, reference = group_headings(rows)
         if not self._has_loads:
             yield from (*of_main, *at_peak, *at_reference)
-        elif is_latency(main):
+        elif self._is_main_at_reference:
             yield from _grouped({reference: of_main + at_reference, peak: at_peak})
         else:
             yield from _grouped({peak: of_main + at_peak, reference: at_reference})
@@ -196,7 +197,7 @@ class _Columns:
         main = table.question.measure
         if main != THROUGHPUT:
             yield self._measure(THROUGHPUT)
-        if self._has_loads and is_latency(main):
+        if self._has_loads and self._is_main_at_reference:
             yield from self._ratios(THROUGHPUT)
         has_own_loads = table.is_folded and len({self._load(row) for row in rows}) > 1
         if self._has_loads or has_own_loads or any(row.highest["tuned"] for row in rows):
@@ -210,7 +211,7 @@ class _Columns:
         for measure in dict.fromkeys([MEDIAN, self._percentile]):
             if measure != main:
                 yield self._measure(measure)
-            if measure == MEDIAN and self._has_loads and not is_latency(main):
+            if measure == MEDIAN and self._has_loads and not self._is_main_at_reference:
                 yield from self._ratios(MEDIAN)
 
     def _ratios(self, measure: str) -> Iterator[Column]:
@@ -243,8 +244,8 @@ class _Columns:
         if any(row.cell(measure).has_wide_run_interval for row in self._rows):
             unit += " (95% CI)"
         main = self._table.question.measure
-        is_first_latency = measure == (main if is_latency(main) else MEDIAN)
-        names_loads = is_first_latency and len(_reference_loads(self._rows)) > 1
+        is_first_at_reference = measure == (main if self._is_main_at_reference else MEDIAN)
+        names_loads = is_first_at_reference and len(_reference_loads(self._rows)) > 1
         if measure == MEDIAN and role != "main":
             name = "Median"
         if REGION in self._table.keys and not is_latency(measure):

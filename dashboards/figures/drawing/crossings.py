@@ -10,7 +10,8 @@ import plotly.graph_objects as go
 from dashboards.figures.drawing.grid import Json
 from dashboards.figures.drawing.guides import guide, legend_entry
 from dashboards.figures.style import theme
-from experiments.analysis import Cell, Floats, Ratio, is_latency, load_of
+from experiments.analysis import Cell, Floats, Ratio, load_of
+from experiments.schema import MEASURES
 
 NAME = "crossover"
 
@@ -44,7 +45,9 @@ def marks(
 def _is_comparable(ratio: Ratio) -> bool:
     """Return whether a ratio shows a lead. Latencies at the peaks have different loads."""
     has_one_load = load_of(ratio.cell.point) == load_of(ratio.base.point)
-    return ratio.times.value > 0 and (has_one_load or not is_latency(ratio.cell.measure))
+    measure, is_open_loop = MEASURES[ratio.cell.measure], ratio.cell.point["arrival_rate_rps"] > 0
+    is_comparable = has_one_load or not measure.needs_equal_load(has_rates=is_open_loop)
+    return ratio.times.value > 0 and is_comparable
 
 
 def explanation() -> tuple[go.Scatter, str]:

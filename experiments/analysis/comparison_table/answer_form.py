@@ -16,7 +16,6 @@ from experiments.analysis.comparison_table.table import (
     ComparisonTable,
     Row,
     Values,
-    is_latency,
     load_of,
 )
 from experiments.analysis.estimates.ratio import Ratio, Verdict, compare, ranked
@@ -127,7 +126,7 @@ def answer(table: ComparisonTable) -> Answer | None:
     """Return the first form that holds for a table, if any does."""
     measure, keys, rows = table.question.measure, table.keys, table.rows
     # A folded row has only the latency at its lowest load, and the other loads may disagree.
-    if is_latency(measure) and table.is_folded and table.question.has_common_loads:
+    if table.needs_equal_load(measure) and table.is_folded and table.question.has_common_loads:
         keys, rows = [*keys, table.question.load], table.unfolded
     further = [key for key in keys if key != table.question.subject]
     if len(further) > 1:

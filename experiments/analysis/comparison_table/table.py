@@ -1,8 +1,7 @@
 """A sweep's comparison table, read by everything that shows or judges a comparison.
 
 It has a row per protocol and combination of settings. Unless the load is the subject, all loads are
-*folded* into one row. It has the throughput at the peak, and the latency at the reference rate of
-`load = "auto"` or else at the lowest load.
+*folded* into one row. It has each measure at the load that `Measure.compared_at` declares.
 """
 
 import math
@@ -25,7 +24,15 @@ from experiments.analysis.variation import rows_of
 from experiments.schema import suite_order
 from experiments.schema.bottleneck import Bottleneck
 from experiments.schema.measures import DOWNTIME, MEASURES
-from experiments.schema.peak_roles import AT, BEST, RATE, TRIAL, as_asked, has_rates
+from experiments.schema.peak_roles import (
+    AT,
+    BEST,
+    RATE,
+    TRIAL,
+    as_asked,
+    has_rates,
+    is_searched_peak,
+)
 from experiments.schema.points import CHOSEN, FOLDER
 from experiments.schema.rows import Point, cell, points_in
 from experiments.schema.variants import with_variants
@@ -51,7 +58,9 @@ class Row:
     highest: Point
     """The point with the highest throughput."""
     reference: Point | None
-    """The point whose latency the row shows. Beside request rates, a peak shows no latency."""
+    """The point for the measures that need an equal load. Beside request rates, never a peak."""
+    has_rates: bool
+    """Whether its table has request rates of `load = "auto"`."""
     is_below_peak: bool
     """Whether the row's peak or highest throughput is only a lower bound.
 
@@ -75,8 +84,8 @@ class Row:
         return Bottleneck.of(self.highest)
 
     def cell(self, measure: str) -> Cell:
-        """Return a latency at its `reference`, or any other measure at its highest throughput."""
-        if not is_latency(measure):
+        """Return a measure at its `reference` or its highest throughput, as the measure asks."""
+        if not MEASURES[measure].needs_equal_load(has_rates=self.has_rates):
             return Cell.of(self.highest, measure, is_below_peak=self.is_below_peak)
         if self.reference is None:
             return Cell(self.highest, measure, Estimate.single(math.nan))
@@ -87,8 +96,10 @@ class Row:
         if other is None:
             return None
         own, base = self.cell(measure), other.cell(measure)
-        is_folded = bool(self.loads or other.loads)
-        if is_folded and is_latency(measure) and load_of(own.point) != load_of(base.point):
+        # The loads of other rows are the user's settings, whose effect a ratio may show.
+        has_own_loads = any(row.loads or is_searched_peak(row.highest) for row in (self, other))
+        needs_equal_load = MEASURES[measure].needs_equal_load(has_rates=self.has_rates)
+        if has_own_loads and needs_equal_load and load_of(own.point) != load_of(base.point):
             return None
         return Ratio.if_measured(own, base)
 
@@ -144,6 +155,10 @@ class ComparisonTable:
         """Whether no run reads the subject. Its values are then neither different nor tied."""
         return any(each.are_all and each.key == self.question.subject for each in self.unaffected)
 
+    def needs_equal_load(self, measure: str) -> bool:
+        """Return whether the rows have a measure at their `reference`."""
+        return MEASURES[measure].needs_equal_load(has_rates=self.has_rates)
+
     def values(self, key: str) -> list[Any]:
         """Return the values of one of the `keys` across the `rows`, in order."""
         distinct = {row.settings[key] for row in self.rows}
@@ -187,7 +202,10 @@ class ComparisonTable:
                 and falls_short_of_peak(highest, is_one_of_several_loads=is_highest)
             )
             settings = dict(zip(self._combination, combination, strict=True))
-            row = Row(contender, settings, points, highest, self._reference(points), is_below_peak)
+            reference = self._reference(points)
+            row = Row(
+                contender, settings, points, highest, reference, self.has_rates, is_below_peak
+            )
             if has_loads:
                 row.loads = [self._at_one_load(row, point) for point in points]
             rows.append(row)
@@ -204,7 +222,10 @@ class ComparisonTable:
         is_found_peak = point["peak_role"] in (AT, BEST) and is_chosen
         settings = {**row.settings, load: CHOSEN if is_found_peak else cell(point, load)}
         is_below_peak = row.is_below_peak and point is row.highest and point["peak_role"] == AT
-        return Row(row.contender, settings, [point], point, self._reference([point]), is_below_peak)
+        reference = self._reference([point])
+        return Row(
+            row.contender, settings, [point], point, reference, self.has_rates, is_below_peak
+        )
 
     def _reference(self, points: Sequence[Point]) -> Point | None:
         """Return the `Row.reference` among points that are ordered by load."""

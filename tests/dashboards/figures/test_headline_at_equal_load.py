@@ -73,3 +73,11 @@ def test_a_caption_names_the_load_and_both_axes_once() -> None:
     figure = headline.latency(Sweep(runs).points)
     caption = captions.of_figure(headline.latency, figure, runs, has_own_axes=True)
     assert caption.startswith("Latency at 100 requests/s vs. hosts. Solid")
+
+
+def test_a_cost_is_drawn_at_the_reference_rate_and_names_it() -> None:
+    points = auto(replicas=[3, 5])
+    points["bytes_per_request"] = points["arrival_rate_rps"] + 1
+    figure = headline.request_cost(points)
+    assert drawn(figure, "S-Paxos") == ([3, 5], [101, 101])
+    assert "100 requests/s" in figure.layout.title.text

@@ -171,3 +171,48 @@ def test_one_saturating_client_count_offers_an_equal_load() -> None:
     assert not fixes(sweep_of(clients=[3, 100]))
     assert not fixes(sweep_of().assign(limited_by="clients", busiest_share=0.2))
     assert not fixes(auto())
+
+
+MESSAGES = "messages_per_request"
+
+
+def with_messages(runs: pd.DataFrame) -> pd.DataFrame:
+    """Give S-Paxos half the messages of JPaxos at the peaks, and twice as many below them."""
+    of_spaxos = runs["peak_role"].map({"at": 5.0, "rate": 20.0})
+    runs = runs.assign(**{MESSAGES: of_spaxos.where(runs["protocol"] == "spaxos", 10.0)})
+    suite_order.remember(runs, {"measure": MESSAGES})
+    return runs
+
+
+def test_a_cost_is_compared_at_the_reference_rate_and_every_table_names_it() -> None:
+    runs = with_messages(auto())
+    table = Sweep(runs).table()
+    assert as_frame(table)["vs_protocol"][1] == 2
+    assert groups(runs)["At 100 requests/s"][:2] == [MESSAGES, "ratio"]
+    assert {group for group, title in result_table(table) if "Message" in title} == {
+        "At 100 requests/s"
+    }
+    assert "100 requests/s" in answer(runs)
+
+
+def test_a_cost_without_a_reference_rate_is_said_to_be_at_the_peaks() -> None:
+    runs = with_messages(auto().query("peak_role == 'at'"))
+    assert as_frame(Sweep(runs).table())["vs_protocol"][1] == 0.5
+    assert "highest throughput" in answer(runs)
+
+
+def test_the_latencies_at_two_searched_peaks_have_no_ratio() -> None:
+    peaks = auto().query("peak_role == 'at'").assign(clients=[27, 52])
+    assert as_frame(Sweep(peaks).table())["latency_vs_protocol"].isna().all()
+
+
+@pytest.mark.parametrize("rates", [{100: 10.0}, {}])
+def test_a_searched_peak_is_judged_by_its_throughput_alone(rates: dict[float, float]) -> None:
+    before = auto(lambda **_: rates, protocol=["jpaxos"])
+    after = before.copy()
+    after.loc[after["peak_role"] == "at", ["throughput_rps", "latency_ms_p99"]] *= 2
+    after.loc[after["peak_role"] == "rate", "latency_ms_p99"] /= 2
+    points = regressions.compare(before, after)
+    assert list(points["verdict"]) == ["better"] * (1 + len(rates))
+    assert points["latency_ms_p99_change"].dropna().tolist() == [-0.5] * len(rates)
+    assert points["throughput_rps_change"].dropna().tolist() == [1]
