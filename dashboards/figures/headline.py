@@ -54,6 +54,8 @@ _SHADES_MAX = 4
 
 _SUBJECT_PANELS_MAX = 12
 
+_RATE = "arrival_rate_rps"
+
 
 @theme.plot(
     "Throughput",
@@ -138,9 +140,25 @@ def request_cost(
 
 
 def _with_load(title: str, layout: Layout) -> str:
-    """Add the load to a title, if all points share it."""
+    """Add the load to a title, if all points share it or each sweep has its own reference rate."""
+    if rates := _rates_by_sweep(layout.points):
+        return f"{title} at {rates[1]} (baseline: {rates[0]})"
     load, *other_loads = {load_phrase(point) for point in points_in(layout.points)}
     return title if other_loads else f"{title} at {load}"
+
+
+def _rates_by_sweep(points: pd.DataFrame) -> tuple[str, str] | None:
+    """Return the baseline's rate and the sweep's, if each has only one after its peak searches."""
+    baseline = baseline_name(points)
+    if not (baseline and points["tuned"].all() and points[_RATE].all()):
+        return None
+    is_baseline = points[FOLDER] == baseline
+    before, after = (
+        {load_phrase(point) for point in points_in(points[is_side])}
+        for is_side in (is_baseline, ~is_baseline)
+    )
+    has_two_rates = len(before) == len(after) == 1 and before != after
+    return (before.pop(), after.pop()) if has_two_rates else None
 
 
 def _draw(title: str, layout: Layout, question: Question, measure: str) -> go.Figure:
@@ -221,7 +239,10 @@ def place(points: pd.DataFrame, question: Question, view: View = AUTOMATIC) -> L
     elif question.subject in further and not (view.rows or view.columns):
         fits = counts[question.subject] <= _SUBJECT_PANELS_MAX
         view = replace(view, columns=question.subject if fits else "")
-    return place_settings(points, view, x=x, in_legend=in_legend)
+    # Two reference rates are no setting of the sweeps. The title names them.
+    is_in_title = _rates_by_sweep(points) and _RATE not in (x, *chosen)
+    pooled = [_RATE] if is_in_title else []
+    return place_settings(points, view, x=x, in_legend=in_legend, pooled=pooled)
 
 
 def _most_loads(asked: pd.DataFrame, question: Question) -> int:

@@ -255,6 +255,12 @@ def why_not_comparable(points: pd.DataFrame, runs_a: pd.DataFrame, runs_b: pd.Da
     return f": no combination of {', '.join(keys)} is in both"
 
 
+def unshared_reference_rate_rps(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> float | None:
+    """Return A's reference rate, if both sides have one but share no rate to compare latency at."""
+    rates_a, rates_b = reference_order(runs_a), reference_order(runs_b)
+    return rates_a[0] if rates_a and rates_b and set(rates_a).isdisjoint(rates_b) else None
+
+
 # --- Matching points ----------------------------------------------------------------------------
 
 

@@ -59,6 +59,7 @@ def run(folder_a: Path, folder_b: Path, threshold_percent: float) -> int:
         *_render_changes(compared.changes, unknown_code_remark(runs_a, runs_b)),
         *_render_answer(pair),
         *_render_points(compared.points.to_dict("records")),
+        *_render_unshared_rate(runs_a, runs_b),
         *_render_warnings({"A": runs_a, "B": runs_b}),
         _render_summary(compared),
     ):
@@ -155,6 +156,13 @@ def _format_interval(point: _Point, measure: str) -> str:
     if math.isinf(high):
         return f"from {_change_text(low)}"
     return f"{_change_text(low)} to {_change_text(high)}"
+
+
+def _render_unshared_rate(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> Iterator[RenderableType]:
+    """Yield why no latency was judged, if the sweeps have different reference rates."""
+    if rate_rps := regressions.unshared_reference_rate_rps(runs_a, runs_b):
+        reason = "Latency is not compared, because A and B share no request rate. Rerun B with:"
+        yield Text(f"\n{reason}\n  --set arrival_rate_rps={rate_rps:g}", "yellow")
 
 
 def _render_warnings(sides: Mapping[str, pd.DataFrame]) -> Iterator[RenderableType]:

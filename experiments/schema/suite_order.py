@@ -50,6 +50,8 @@ class Named(NamedTuple):
     preferred_rate_rps: float = 0.0
     """The suite's `reference_rate_rps`."""
     fills_link: bool = False
+    gives_rates: bool = False
+    """Whether the suite gives a request rate, in any of its cases."""
 
     @property
     def order(self) -> tuple[str, ...]:
@@ -66,7 +68,9 @@ def remember(table: pd.DataFrame, suite: Mapping[str, Any]) -> None:
         table.attrs[_ORDER] = tuple(order)
     shown = listed.subject, listed.measure, listed.percentile
     loads = _first_rate_rps(listed), listed.load, listed.reference_rate_rps
-    _attach(table, Named(tuple(listed.axes), *shown, *loads, listed.fills_link))
+    of_cases = (case.get("arrival_rate_rps") for case in listed.cases.values())
+    gives_rates = bool(_first_rate_rps(listed)) or any(of_cases)
+    _attach(table, Named(tuple(listed.axes), *shown, *loads, listed.fills_link, gives_rates))
 
 
 def _attach(table: pd.DataFrame, named: Named) -> None:

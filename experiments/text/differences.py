@@ -11,7 +11,7 @@ from experiments.analysis import regressions
 from experiments.analysis.sweep_pair import SweepPair
 from experiments.analysis.variation import only_follows, without_implied
 from experiments.schema import suite_order
-from experiments.schema.peak_roles import as_asked
+from experiments.schema.peak_roles import RATE, as_asked
 from experiments.schema.points import POINT
 from experiments.schema.rows import runs_in
 from experiments.suite.derived import FOLLOWERS
@@ -120,6 +120,8 @@ def _of_settings(
         as_asked(runs).assign(seed=runs["seed"] - runs["repeat"]) for runs in (baseline, current)
     ]
     both = suite_order.concatenated(sides)
+    if not (_has_given_rates(baseline) or _has_given_rates(current)):
+        keys = [key for key in keys if key != "arrival_rate_rps"]
     changed = [
         key
         for key in keys
@@ -138,6 +140,12 @@ def _of_settings(
         unit = shared_unit(key, [*before, *after]) if before != after else ""
         name = setting_names.setting_noun(key, both["service"])
         yield Difference(_SETTING, key, name, _listed(before, unit), _listed(after, unit) + unit)
+
+
+def _has_given_rates(runs: pd.DataFrame) -> bool:
+    """Return whether the user has chosen a request rate, rather than `load = "auto"`."""
+    is_given = (runs["peak_role"] != RATE) | suite_order.named_by_suite(runs).gives_rates
+    return bool(runs.loc[is_given, "arrival_rate_rps"].any())
 
 
 def _has_only_followed(key: str, runs: pd.DataFrame) -> bool:

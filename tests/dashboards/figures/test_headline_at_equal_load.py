@@ -7,6 +7,7 @@ from dashboards.figures import headline
 from dashboards.figures.drawing.view import View
 from experiments.analysis.sweep import Sweep
 from tests.support.results.result_set import with_data
+from tests.support.results.sweep_pairs import pair_of
 from tests.support.sweeps import (
     at_equal_load,
     speedup_by_hosts,
@@ -81,3 +82,13 @@ def test_a_cost_is_drawn_at_the_reference_rate_and_names_it() -> None:
     figure = headline.request_cost(points)
     assert drawn(figure, "S-Paxos") == ([3, 5], [101, 101])
     assert "100 requests/s" in figure.layout.title.text
+
+
+def test_two_reference_rates_are_in_the_title_and_are_no_setting() -> None:
+    peaks = sweep_of(speedup_by_hosts, replicas=[3, 5])
+    before = at_equal_load(peaks, lambda **_: {20: 10.0})
+    after = at_equal_load(peaks.assign(jitter_ms=2.0), lambda **_: {50: 12.0})
+    figure = headline.latency(pair_of(before, after).sweep.points)
+    assert "50 requests/s (baseline: 20 requests/s)" in figure.layout.title.text
+    names = [each.name for each in with_data(figure)]
+    assert all("jitter" in name and "requests/s" not in name for name in names)

@@ -3,11 +3,15 @@
 import re
 from typing import Any
 
+import pandas as pd
 import pytest
 
+from experiments.schema import suite_order
 from experiments.text.change_phrase import change_phrase
+from experiments.text.differences import pair_text
 from experiments.text.headline import headline_of, pair_answer
 from tests.support.results.sweep_pairs import halved, pair_of, sweep
+from tests.support.sweeps import at_equal_load
 
 CODE = {"commit": "f" * 40}
 
@@ -56,3 +60,23 @@ def test_a_change_without_an_effect_is_not_answered_by_the_ratio_of_the_protocol
     answer = pair_answer(pair_of(sweep(), sweep().assign(**CODE)))
     assert "10%" in answer
     assert "JPaxos" not in answer
+
+
+def auto_at(rate_rps: float, suite: dict[str, Any], **settings: Any) -> pd.DataFrame:
+    runs = at_equal_load(sweep(), lambda **_: {rate_rps: 10.0}).assign(**settings)
+    suite_order.remember(runs, {"load": "auto", **suite})
+    return runs
+
+
+def test_an_automatic_rate_is_no_change() -> None:
+    pair = pair_of(auto_at(20, {}), auto_at(50, {}, modelled_cores=8))
+    assert change_phrase(pair.sweep.runs) == "going from 1 to 8 cores"
+    assert [each.key for each in pair_text(pair).differences] == ["modelled_cores"]
+
+
+@pytest.mark.parametrize(
+    "suite", [{"base": {"arrival_rate_rps": 50}}, {"cases": {"": {"arrival_rate_rps": 50}}}]
+)
+def test_a_given_rate_is_a_change(suite: dict[str, Any]) -> None:
+    pair = pair_of(auto_at(20, {}), auto_at(50, suite))
+    assert [each.key for each in pair_text(pair).differences] == ["arrival_rate_rps"]

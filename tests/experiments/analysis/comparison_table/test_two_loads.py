@@ -216,3 +216,9 @@ def test_a_searched_peak_is_judged_by_its_throughput_alone(rates: dict[float, fl
     assert list(points["verdict"]) == ["better"] * (1 + len(rates))
     assert points["latency_ms_p99_change"].dropna().tolist() == [-0.5] * len(rates)
     assert points["throughput_rps_change"].dropna().tolist() == [1]
+
+
+@pytest.mark.parametrize(("rate_rps", "unshared_rps"), [(100, None), (50, 100)])
+def test_a_comparison_knows_the_rate_that_b_lacks(rate_rps, unshared_rps) -> None:
+    before, after = auto(lambda **_: {100: 10.0}), auto(lambda **_: {rate_rps: 10.0})
+    assert regressions.unshared_reference_rate_rps(before, after) == unshared_rps
