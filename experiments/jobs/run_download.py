@@ -13,6 +13,7 @@ from typing import NamedTuple
 from experiments.errors import InputError
 from experiments.jobs.local_folder import open_folder
 from experiments.runner.suite_plan import finished_runs
+from experiments.schema.peak_roles import at_rates
 from experiments.schema.rows import Run, runs_in
 from experiments.schema.tables import HISTORY_FILE, LOG_FILE
 from experiments.schema.validity import OK
@@ -103,6 +104,9 @@ def download_runs(
                 size_bytes += sum(map(len, files.values()))
             else:
                 skipped_runs += 1
+        if not has_newer_suite:  # The job may have replaced the rates of runs that are here.
+            rated = at_rates(remote_runs)
+            results.mark_former_rates(dict(zip(rated["run_id"], rated["former_rate"], strict=True)))
         seen.update(keys)
         is_reportable = bool(results.outcomes())
         return Download(copied_runs, size_bytes, is_reportable, skipped_runs, has_newer_suite)

@@ -31,6 +31,7 @@ from experiments.runner.progress.monitor import ProgressWriter
 from experiments.runner.progress.progress_display import ProgressDisplay, warn_of_other_version
 from experiments.runner.progress.state import CommandProgress
 from experiments.runner.progress.time_estimate import Pace
+from experiments.runner.search.former_rates import former_rates
 from experiments.runner.search.survey import run_to_survey, with_survey
 from experiments.runner.suite_plan import first_stage, placed_runs_of, plan_of, rows_of, searches_of
 from experiments.runner.sweep import Backend, drive, has_changed_files
@@ -198,6 +199,9 @@ class Command:
             )
             is_complete = not (lacks_trials or _lacks_runs(plan.suite, all_runs, rows))
             self._is_complete &= is_complete
+            if suite.load and is_complete and rows:
+                run_ids = [row["run_id"] for row in rows.values()]
+                results.mark_former_rates(former_rates(suite, results.table(), run_ids))
             stored = store.all_runs(folder) if results.outcomes() else results.table()
             return FinishedSuite(plan.suite, folder, stored, rows, is_complete)
 

@@ -211,6 +211,7 @@ def row_of(
         **_measured_columns(run.config, measured),
         "suite": suite.name,
         "precision": suite.precision,
+        "former_rate": 0.0,
         "repeat": run.repeat,
         "run_id": run.run_id,
         "system_version": known_version(run.config),

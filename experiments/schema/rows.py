@@ -104,6 +104,7 @@ class Run(RunOrPoint):
     run_id: str
     seed: int
     repeat: int
+    former_rate: float
     outcome: str
     safety: str
     service_ms_p95: float

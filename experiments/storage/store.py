@@ -123,6 +123,7 @@ ADDED_COLUMNS = {
     "clients_apart": math.nan,
     "layout": "",
     "precision": 0.0,
+    "former_rate": 0.0,
     "revision": 0,
 }
 """Columns that older results of the same format may not have, with the values that they get."""
@@ -175,6 +176,7 @@ def distinct(table: pd.DataFrame, folder: str | Path | None = None) -> pd.DataFr
     - In the simulator, the seed determines everything. So of valid runs with equal settings, only
       the last one counts.
     - A search for the peak throughput tries many settings. `found_by_searches` drops these steps.
+    - `load = "auto"` may have replaced a request rate, and marked its runs as `former_rate`.
 
     A misplaced repeat stays, but counts as failed. A run on other hardware stays, but is invalid.
     Give the `folder` if the table may have runs of its earlier suites.
@@ -182,7 +184,7 @@ def distinct(table: pd.DataFrame, folder: str | Path | None = None) -> pd.DataFr
     table = invalidate_misplaced(table)
     table = invalidate_other_hardware(table, partial(is_of_last_suite, folder=folder))
     if table["tuned"].any():  # This column names the settings that a search has chosen.
-        table = found_by_searches(table)
+        table = found_by_searches(table[~(table["former_rate"] > 0)])
     length_settings = ["run_length", "dilation"]  # Dilation runs the hosts in slow motion.
     first_seed = table["seed"] - table["repeat"]  # The seed grows by one with each repeat.
     lengths_and_seeds = table[length_settings].assign(seed=first_seed).drop_duplicates()
@@ -619,6 +621,15 @@ class ResultsWriter(StoredRuns):
             self._journal_rows[row["run_id"]] = row
         else:
             self._merge([row])
+
+    def mark_former_rates(self, marks: Mapping[str, float]) -> None:
+        """Set the column `former_rate` of some runs, by run_id. Unknown ids are ignored."""
+        stored = self._column("former_rate") if marks else {}
+        changed = {run_id for run_id, mark in stored.items() if marks.get(run_id, mark) != mark}
+        if changed:
+            rows = _upsert_rows(self._merged_table, self._journal_rows.values()).to_pylist()
+            rows = [row for row in rows if row["run_id"] in changed]
+            self._merge([row | {"former_rate": marks[row["run_id"]]} for row in rows])
 
     def _keep_if_misplaced(self, successor: Run, paths: Iterable[Path]) -> None:
         """Copy a misplaced run to `REPLACED_FOLDER`, before its successor overwrites it."""

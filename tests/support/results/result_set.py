@@ -265,6 +265,7 @@ def _run(protocol: str, replicas: int, clients: int, repeat: int, noise: float) 
     results = {
         "suite": "synthetic",
         "repeat": repeat,
+        "former_rate": 0.0,
         "outcome": "ok",
         "safety": "ok",
         "throughput_rps": throughput,

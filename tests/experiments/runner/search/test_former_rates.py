@@ -1,0 +1,58 @@
+"""A reused folder shows the rates that a new one would have, and keeps the runs at former ones."""
+
+from pathlib import Path
+
+import pytest
+
+import paxoscope
+from experiments.jobs.run_download import download_runs
+from experiments.storage import store
+from experiments.suite import load_suite
+from tests.support.fake_real_hosts import capacity_rps, served
+
+pytestmark = pytest.mark.system
+
+
+def shown_ids(folder: Path) -> set[str]:
+    return set(paxoscope.runs(folder)["run_id"])
+
+
+def fetch(job: Path, home: Path) -> None:
+    def read(name: str) -> bytes | None:
+        return (job / name).read_bytes() if (job / name).is_file() else None
+
+    download_runs(read, load_suite(str(job / store.SUITE_FILE)), home)
+
+
+def test_a_folder_and_its_fetched_copy_show_the_rates_of_the_last_suite(hosts, tmp_path) -> None:
+    curve = set(hosts.run(protocol="jpaxos").runs["run_id"])
+    fetch(hosts.folder, tmp_path / "home")
+
+    extended = set(hosts.run(protocol="jpaxos", replicas=[3, 5]).runs["run_id"])
+    fetch(hosts.folder, tmp_path / "home")
+    assert shown_ids(hosts.folder) == shown_ids(tmp_path / "home") == extended
+    assert len(curve - extended) == 3
+    assert curve < set(store.all_runs(hosts.folder)["run_id"])
+
+    hosts.run(protocol="jpaxos")
+    assert not hosts.ran
+    assert shown_ids(hosts.folder) == curve | extended, "five hosts are an earlier setting"
+
+
+def test_a_repeat_that_corrects_a_peak_replaces_its_rates(hosts) -> None:
+    once = hosts.run(protocol="jpaxos").runs
+    (warmup_s,) = once.loc[once["peak_role"] == "at", "warmup_s"]
+
+    def behave(config):
+        """Make further runs at the peak slower, and their latency too long for the warm-up."""
+        if config.peak_role != "at":
+            return served(config)
+        result = served(config, 0.8 * capacity_rps(config))
+        replies = result.tables["timeline"]
+        replies["latency_ms_sum"] = 0.6e3 * warmup_s * replies["completed"]
+        return result
+
+    hosts.behave = behave
+    twice = hosts.run(protocol="jpaxos", repeats=2).runs
+    assert set(twice["arrival_rate_rps"]) != set(once["arrival_rate_rps"])
+    assert shown_ids(hosts.folder) == set(twice["run_id"])
