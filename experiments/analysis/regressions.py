@@ -25,6 +25,7 @@ import pandas as pd
 from actors.notation.formatting import counted, format_value
 from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.points import summarise
+from experiments.analysis.estimates.rate_gap import RATE_GAP, is_off_rate, rate_gaps
 from experiments.analysis.estimates.ratio import Verdict, judge, times_of
 from experiments.analysis.real_hardware import RealHardware
 from experiments.analysis.reference_rate import reference_order
@@ -58,7 +59,7 @@ VERDICTS: Sequence[str] = get_args(Label)
 """The released values of the column `verdict`, the worst first. Three need an explanation:
 
 - lost: A has valid runs of the point, but all runs of B failed.
-- unclear: the change is beyond the threshold, but its interval includes 0.
+- unclear: the change is beyond the threshold but may be noise, or a run missed its offered rate.
 - within: nothing got worse beyond the threshold, and not every deciding measure got better.
 """
 
@@ -290,11 +291,12 @@ def _prepare_for_matching(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> list[pd
     for runs, rates in ((runs_a, rates_a), (runs_b, rates_b)):
         is_at_reference = runs["arrival_rate_rps"].isin((shared or rates)[:1])
         kept = runs[is_at_reference | ~runs["peak_role"].isin(LOWER_LOADS)]
-        roles = {
+        facts: dict[str, Any] = {
             _IS_PEAK: [is_searched_peak(run) for run in runs_in(kept)],
             _IS_RATE: kept["peak_role"] == RATE,
+            RATE_GAP: rate_gaps(kept),  # It needs the duration, which a search may have chosen.
         }
-        prepared.append(as_asked(_with_overload(kept)).copy().assign(**roles))
+        prepared.append(as_asked(_with_overload(kept)).copy().assign(**facts))
     return prepared
 
 
@@ -422,7 +424,8 @@ def _judge_measure(measure: str, a: _Side, b: _Side, threshold: float) -> Verdic
         return Verdict.WORSE if after.is_overloaded else Verdict.BETTER
     times = _times(measure, a, b)
     if math.isnan(times.value):
-        return None
+        has_no_ratio = a.valid and b.valid and any(is_off_rate(s.point, measure) for s in (a, b))
+        return Verdict.INCONCLUSIVE if has_no_ratio else None
     threshold += 1e-9  # Allow for rounding.
     is_worse = (times.value - 1) * DECIDING_METRICS[measure] > 0
     # If a value is only a lower bound, the true one may be higher, which may change the verdict.

@@ -38,7 +38,8 @@ _WIDTH = 80
 _STYLES = {"lost": "bold red", "worse": "bold red", "unclear": "yellow", "better": "green"}
 _MEANINGS = {
     "lost": "A has valid runs of the point, but all runs of B failed",
-    "unclear": "the change may be noise, or a number is only a bound. Add repeats",
+    "unclear": "the change may be noise, a number is only a bound, or a run was far from its "
+    "offered rate. Follow any warning above, or add repeats",
     "not measured": "A has no valid run of the point, or no request completed",
 }
 _Point = Mapping[Hashable, Any]

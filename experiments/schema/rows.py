@@ -179,6 +179,7 @@ class Point(RunOrPoint):
     """
 
     repeats: int
+    rate_gap: float
     noise_share: float
     throughput_noise_share: float
     latency_noise_share: float

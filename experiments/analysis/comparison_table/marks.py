@@ -23,7 +23,7 @@ BY_SERIOUSNESS = (INCONCLUSIVE, AT_MOST, AT_LEAST, WARNED, TIE)
 UNANSWERED = "unanswered-requests"
 """The warning that `Basis.CUT_SHORT` states. It needs no dagger of its own."""
 
-_ALWAYS_TAGGED = ("outage", "replica-behind")
+_ALWAYS_TAGGED = ("outage", "replica-behind", "draining-backlog")
 """Warnings about the state of the service rather than about a number."""
 
 Number = Cell | Ratio

@@ -12,6 +12,7 @@ import pandas as pd
 
 from experiments.analysis.estimates import duets, noise, precision
 from experiments.analysis.estimates.estimate import ENDS
+from experiments.analysis.estimates.rate_gap import RATE_GAP, rate_gaps
 from experiments.schema import measures
 from experiments.schema.measures import REAL_LIMITS
 from experiments.schema.points import FOLDER, POINT, varying
@@ -177,6 +178,8 @@ def _with_caveats(
         if "follower_lag_share" in rows:  # Either of two middle repeats can inflate the median.
             lags = rows["follower_lag_share"].where(is_median | (ranks == repeats // 2 + 1))
             points["follower_lag_share"] = lags.groupby(point_id).max()
+    gaps = rows[RATE_GAP] if RATE_GAP in rows else rate_gaps(rows)
+    points[RATE_GAP] = np.sign(gaps.groupby(point_id).median())
     if "overloaded" in rows:
         points["overloaded"] = np.ceil(rows["overloaded"].groupby(point_id).median())
         is_latency = points.columns.str.startswith(measures.LATENCY_PREFIXES)

@@ -14,6 +14,7 @@ from experiments.analysis.estimates.cell import WARNED, Cell
 from experiments.analysis.estimates.duets import measure_to_compare
 from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.noise import Noise, ends_of_ratio
+from experiments.analysis.estimates.rate_gap import is_off_rate
 from experiments.schema.measures import DOWNTIME, THROUGHPUT, quotient
 from experiments.schema.rows import RunOrPoint, as_point, cell
 
@@ -108,7 +109,12 @@ def compare(point: RunOrPoint, base: RunOrPoint, measure: str) -> Ratio:
 
 
 def times_of(point: RunOrPoint, base: RunOrPoint, measure: str) -> Estimate:
-    """Divide two medians, and return the quotient with its 95% confidence interval."""
+    """Divide two medians, and return the quotient with its 95% confidence interval.
+
+    It is nan if a point ran far from its offered rate.
+    """
+    if is_off_rate(point, measure) or is_off_rate(base, measure):
+        return Estimate.single(math.nan)
     measure = measure_to_compare(point, base, measure)
     times = quotient(float(cell(point, measure)), float(cell(base, measure)))
     if times == 0:  # Zero has no logarithm, and differs from any other number.

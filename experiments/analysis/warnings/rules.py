@@ -11,6 +11,7 @@ import pandas as pd
 
 from actors.services.kv_filling import FILLING_SHARE_MAX
 from experiments.analysis.estimates.precision import REPEATS_MIN
+from experiments.analysis.estimates.rate_gap import rate_gaps
 from experiments.analysis.warnings.fixes import FixRecipe, PeakSearch, Target
 from experiments.analysis.warnings.hardware_rules import ABOUT_HARDWARE
 from experiments.analysis.warnings.rule import Rule
@@ -414,6 +415,14 @@ _ABOUT_THE_LOAD = {
         ),
         concerns=("latency",),
         scope="latencies",
+    ),
+    "draining-backlog": Rule(
+        condition="A fault-free open loop answered over 3% more than the offered requests, and "
+        "random arrivals do not explain the gap.",
+        finds=lambda runs: rate_gaps(runs) > 0,
+        message="Throughput was {answered_share:.0%} of the offered {arrival_rate_rps:,.0f} "
+        "requests/s. The window measured a backlog from the warm-up, so the run is in no ratio",
+        manual_fix="Run the suite into a new folder, with a longer warm-up if this recurs.",
     ),
     # The next five explain why a latency is not shown, so they apply to all valid runs.
     "small-pool": Rule(

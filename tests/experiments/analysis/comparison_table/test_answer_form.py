@@ -173,7 +173,8 @@ def test_a_latency_is_stated_with_its_load_if_the_other_loads_agree(
 ) -> None:
     def results(protocol: str, arrival_rate_rps: float, **_: Any) -> dict[str, Any]:
         of_jpaxos = 2.0 if arrival_rate_rps == 100 else busy_ms
-        return {"latency_ms_p99": of_jpaxos if protocol == "jpaxos" else 8.0}
+        p99_ms = of_jpaxos if protocol == "jpaxos" else 8.0
+        return {"latency_ms_p99": p99_ms, "throughput_rps": arrival_rate_rps}
 
     found = answer(analysed(results, replicas=[3, 5], arrival_rate_rps=[100.0, 200.0]).table())
     assert (found and found.section["arrival_rate_rps"]) == load
