@@ -123,10 +123,10 @@ def _axes_sentence(figure: go.Figure) -> str:
 
     x, y = names("x_title"), names("y_title")
     title = str(figure.layout.title.text).lower()
-    if re.fullmatch(
-        rf"peak {re.escape(y)}|{re.escape(y)} at [\w,./ ]+", title
-    ):  # It adds the load.
+    if title == f"peak {y}":
         y = title
+    elif load := re.fullmatch(rf"{re.escape(y.lower())}( at [\w,./(): ]+)", title):
+        y += load[1]
     relation = f"vs. {x}" if x else f"by {setting_noun(facts['x'] or REGION)}"
     return sentence(f"{y} {relation}")
 

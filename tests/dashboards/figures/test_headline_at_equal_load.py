@@ -81,7 +81,10 @@ def test_a_cost_is_drawn_at_the_reference_rate_and_names_it() -> None:
     points["bytes_per_request"] = points["arrival_rate_rps"] + 1
     figure = headline.request_cost(points)
     assert drawn(figure, "S-Paxos") == ([3, 5], [101, 101])
-    assert "100 requests/s" in figure.layout.title.text
+    runs = at_equal_load(sweep_of(replicas=[3, 5]), with_price)
+    caption = captions.of_figure(headline.request_cost, figure, runs, has_own_axes=True)
+    assert "traffic at 100 requests/s" in figure.layout.title.text
+    assert "traffic at 100 requests/s" in caption
 
 
 def test_two_reference_rates_are_in_the_title_and_are_no_setting() -> None:
