@@ -106,11 +106,11 @@ class Log:
         return self._entries.get(instance)
 
     def entries_from(self, first: Instance) -> list[tuple[Instance, Entry]]:
-        """Return the entries from `first` on, in order."""
-        return sorted(
-            ((instance, entry) for instance, entry in self._entries.items() if instance >= first),
-            key=lambda instance_and_entry: instance_and_entry[0],
-        )
+        """Return the entries from `first` on, in order, without a scan of a long retained log."""
+        entries = self._entries
+        # A gap may hold far more instances than there are entries.
+        instances = range(first, self.end) if self.end - first <= len(entries) else sorted(entries)
+        return [(each, entries[each]) for each in instances if each >= first and each in entries]
 
     def accepted_from(self, first: Instance) -> list[Accepted]:
         """Return the accepted values from `first` on, in order."""

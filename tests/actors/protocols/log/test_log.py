@@ -121,6 +121,26 @@ def test_accepted_values_do_not_include_instances_with_only_votes() -> None:
     assert log.accepted_from(2) == [Accepted(3, 1, b"three")]
 
 
+@given(st.lists(st.integers(0, 12) | st.just(2**60)), st.integers(0, 14))
+def test_entries_are_listed_in_order_across_any_gaps(instances: list[int], first: int) -> None:
+    log = decided(*instances)
+    expected = sorted({instance for instance in instances if instance >= first})
+    assert log.entries_from(first) == [(instance, log.find(instance)) for instance in expected]
+
+
+def test_listing_the_last_entries_does_not_scan_the_retained_log() -> None:
+    """While a Mencius owner is down, the log is at its longest, and each revocation lists them."""
+    comparisons = []
+
+    class CountingInstance(int):
+        def __le__(self, other: int) -> bool:
+            comparisons.append(other)
+            return int(self) <= other
+
+    assert len(decided(*range(1000)).entries_from(CountingInstance(998))) == 2
+    assert len(comparisons) <= 2
+
+
 def test_decided_values_end_at_a_gap_or_at_a_requested_limit() -> None:
     log = decided(0, 1, 2, 4)
     assert log.decided_values(0, 100, 100) == [b"0", b"1", b"2"]
