@@ -39,6 +39,8 @@ class HostChoice:
         """Hosts that clients have left, with the number of calls of `ask_failed` since."""
         self._hosts = len(hosts)
         self._last_retried_host = self.of_client.copy()
+        self._has_stayed = np.zeros(config.clients, np.bool_)
+        """Whether a client's last retry went to its host again, because that seemed to be up."""
 
     def take_turns(self, clients: U32s, sequences: U32s) -> None:
         """Have each client use the hot host, or the nearest other one, for its new request."""
@@ -82,13 +84,26 @@ class HostChoice:
         """
         hosts = self.of_client[clients]
         has_returned = retried & (self._last_retried_host[clients] != hosts)
-        leaving = clients[~has_returned & (retried | (self.replied_at[hosts] < since))]
+        is_silent = self.replied_at[hosts] < since
+        is_leaving = ~has_returned & (retried | is_silent)
+        self._has_stayed[clients] = ~is_leaving & ~is_silent
+        leaving = clients[is_leaving]
         failed = np.unique(self.of_client[leaving]).tolist()
         for host in failed:
             self._failed.setdefault(host, 0)
         next_host = {host: self.alternatives(host)[0] for host in failed}
         self.of_client[leaving] = [next_host[host] for host in self.of_client[leaving].tolist()]
         self._last_retried_host[clients] = self.of_client[clients]
+
+    def find_stranded(self, retried_clients: U32s, since: float) -> U32s:
+        """Return the clients that stayed with a host which has replied to nobody after `since`."""
+        hosts = self.of_client[retried_clients]
+        is_same_host = self._last_retried_host[retried_clients] == hosts
+        is_silent = self.replied_at[hosts] < since
+        stranded: U32s = retried_clients[
+            self._has_stayed[retried_clients] & is_same_host & is_silent
+        ]
+        return stranded
 
     def leave_disconnected(self, host: int) -> U32s:
         """Distribute the clients of a host among the others, and return them."""

@@ -38,9 +38,9 @@ class RetryTimeouts:
         """How long a host may be silent, and a client wait for its first reply."""
         return max(self.shortest_s, 3 * self._reply_s)
 
-    def start(self, clients: ClientIndex, now: float) -> None:
-        """Record that clients have sent new requests."""
-        self.sent_at[clients] = now
+    def start(self, clients: ClientIndex, sent_at: float | NDArray[np.float64]) -> None:
+        """Start the first timeouts of requests, from the time at which they were sent."""
+        self.sent_at[clients] = sent_at
         self._factors[clients] = 1
 
     def record_replies(self, count: int, reply_s: float) -> None:

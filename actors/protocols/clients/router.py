@@ -12,8 +12,9 @@ A request goes to one of two kinds of host:
   Reads that any replica may answer (the setting `reads_from`) always go to the own host.
 
 A client without a reply retransmits its request after a timeout (`retry_timeouts`), with the same
-sequence number. It moves to another host if its host has replied to no client in that time. It also
-leaves its own host after a second timeout. If a connection breaks, its clients move at once.
+sequence number. It moves to another host once its host has replied to no client for that long, even
+if it has just retransmitted there. It also leaves its own host after a second timeout. If a
+connection breaks, its clients move at once.
 
 Clients return to a failed own host when that host replies again. To give it the chance, one client
 now and then repeats its last request there.
@@ -268,7 +269,8 @@ class Router:
         replied_at = self._own_hosts.replied_at[choice.leader]  # Kept for all hosts.
         is_silent = self._host_count > 1 and bool(replied_at <= silent_since)
         is_leader_new = self._now - choice.switched_at < timeout_s
-        is_unresponsive = is_silent and len(late_clients) > 0 and not is_leader_new
+        is_awaited = len(late_clients) > 0 or len(self._retried(self._waits_for_leader)) > 0
+        is_unresponsive = is_silent and is_awaited and not is_leader_new
         self._find_leader(is_leader_unresponsive=is_unresponsive)
         if not is_silent:
             self._retransmit_late(late_clients)
@@ -285,11 +287,21 @@ class Router:
     def _retry_at_own_hosts(self) -> None:
         """Retransmit late requests to the clients' own hosts, or to others if these have failed."""
         timeout_s = self._timeouts.timeout_s
-        late_clients = self._timeouts.find_late(self._waits_for_own_host, self._now, timeout_s)
+        is_waiting, silent_since = self._waits_for_own_host, self._now - timeout_s
+        # The last replies of a dead host may arrive after a request to it was sent. A retry that
+        # these replies have kept at that host does not count.
+        stranded = self._own_hosts.find_stranded(self._retried(is_waiting), silent_since)
+        self._timeouts.start(index_of(stranded), self._requests.sent_at[stranded])
+        late_clients = self._timeouts.find_late(is_waiting, self._now, timeout_s)
         if len(late_clients):
             have_retried = self._timeouts.have_retried(late_clients)
-            self._own_hosts.leave(late_clients, self._now - timeout_s, have_retried)
+            self._own_hosts.leave(late_clients, silent_since, have_retried)
             self._retransmit_late(late_clients)
+
+    def _retried(self, is_waiting: NDArray[np.bool_]) -> U32s:
+        """Return the waiting clients that have already retransmitted after a timeout."""
+        clients = _clients_where(is_waiting)
+        return clients[self._timeouts.have_retried(clients)]
 
     def _retransmit_late(self, clients: U32s) -> None:
         self._timeouts.back_off(clients)

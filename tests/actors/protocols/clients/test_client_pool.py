@@ -252,6 +252,19 @@ def test_after_a_timeout_a_client_resends_its_request_to_a_host_that_replies_to_
 
 
 @pytest.mark.parametrize("role", ["coordinator", "replica"])
+def test_the_last_reply_of_a_dead_host_does_not_double_the_wait_for_it(role: Role) -> None:
+    client_actor = ClientActor(role, clients=4)
+    client_actor.start()
+    client_actor.clients.stop()  # As in a sparse open loop, no later request times out.
+    client_actor.pass_time(TIMEOUT_S / 100)
+    for client in (1, 2, 3):
+        client_actor.reply(NodeId(role, client % 3 if role == "coordinator" else 0), (client, 1))
+    assert client_actor.pass_time(TIMEOUT_S) == {NodeId(role, 0): [(0, 1)]}
+    assert client_actor.pass_time(TIMEOUT_S / 4) == {NodeId(role, 1): [(0, 1)]}
+    assert NodeId(role, 2) in client_actor.pass_time(2 * TIMEOUT_S)
+
+
+@pytest.mark.parametrize("role", ["coordinator", "replica"])
 def test_clients_do_not_resend_if_all_replies_are_slow(role: Role) -> None:
     """Repeated requests once kept an overloaded system from answering new ones."""
     client_actor = ClientActor(role, clients=2)
