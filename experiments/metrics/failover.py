@@ -18,6 +18,7 @@ from actors.protocols.clients import latency_histogram
 from experiments.metrics.health import FAULTS
 from experiments.metrics.measurement_window import BINS_PER_S, Floats, in_window
 from experiments.metrics.offered_load import NOISE_SIGMAS
+from experiments.metrics.window_latency import window_bins
 from experiments.suite.run_config import BIN_S, RunConfig
 
 REPAIRS = ("restart", "resume", "heal")
@@ -26,21 +27,41 @@ REPAIRS = ("restart", "resume", "heal")
 RECOVERED_SHARE = 0.9
 """Share of the throughput before the faults at which a run has recovered."""
 
+_DIFFERENCES = ("recovery_s", "repair_cost_s", "catch_up_s", "retry_wait_s")
+"""The columns that subtract two times which may be equal."""
 
 _GAUGES = ["longest_retry_from_s", "longest_retry_at_s"]
 """When the request that waited longest was first sent, and when it was last retransmitted."""
 
 
-def unavailability_s(config: RunConfig, replies: Floats, latency: pd.DataFrame) -> float:
-    """Return the longest time without any reply, or the longest latency if that is longer.
+def unavailability_s(
+    config: RunConfig, replies: Floats, latency: pd.DataFrame, counters: pd.DataFrame
+) -> float:
+    """Return the longest wait for any reply, or the longest latency if that is longer.
 
-    The time without replies accounts for requests that were never answered.
+    The wait for any reply accounts for requests that were never answered.
     """
-    silent_bins = [len(list(bins)) for answered, bins in groupby(replies > 0) if not answered]
+    is_stalled = (replies == 0) & ~_begins_idle(config, counters)
+    silent_bins = [len(list(bins)) for stalled, bins in groupby(is_stalled) if stalled]
     buckets = latency.loc[latency["bin"] >= round(config.warmup_s / BIN_S), "bucket"]
     waits_s = latency_histogram.bucket_value_s(buckets.to_numpy(np.int64))
     longest_silence_s = max(silent_bins, default=0) / BINS_PER_S
     return float(waits_s.max(initial=longest_silence_s))
+
+
+def _begins_idle(config: RunConfig, counters: pd.DataFrame) -> NDArray[np.bool_]:
+    """Return for each bin of the window whether no request was outstanding when it began."""
+    bins = window_bins(config.warmup_s, config.duration_s)
+    if not config.arrival_rate_rps or "outstanding" not in counters:
+        return np.zeros(len(bins), np.bool_)
+    samples = counters.pivot_table("outstanding", "bin", "actor", "max")
+    by_actor = samples.reindex(samples.index.union(list(bins))).bfill()  # Some are sampled late.
+    return (by_actor.loc[list(bins)].sum(axis=1, min_count=1) == 0).to_numpy(np.bool_)
+
+
+def without_rounding_errors(runs: pd.DataFrame) -> pd.DataFrame:
+    """Return stored runs in which a time such as 4.44e-16 s is 0."""
+    return runs.round(dict.fromkeys(_DIFFERENCES, 9))
 
 
 def leader_changes(config: RunConfig, counters: pd.DataFrame, events: pd.DataFrame) -> float:
@@ -159,7 +180,7 @@ def recovery_s(replies: Floats, faults_s: Floats, arrival_rate_rps: float = 0.0)
         silent = np.flatnonzero(is_outage[fault_bin : fault_bin + BINS_PER_S])
         last_low_bin = fault_bin + np.append(np.flatnonzero(is_significant), silent).max(initial=0)
         recovery_bin = recovered_bins[np.searchsorted(recovered_bins, last_low_bin)]
-        longest_s = max(longest_s, recovery_bin / BINS_PER_S - fault_s)
+        longest_s = max(longest_s, round(recovery_bin / BINS_PER_S - fault_s, 9))
     return longest_s if longest_s < math.inf else math.nan
 
 

@@ -144,7 +144,7 @@ def _fault_metrics(config: RunConfig, tables: Tables) -> dict[str, float]:
     replies = replies_by_bin(tables["timeline"], config.warmup_s, config.duration_s)
     health_columns = health.columns(config, tables)
     waits_s = [health_columns[key] for key in measures.DOWNTIMES]
-    waits_s.append(unavailability_s(config, replies, tables["latency"]))
+    waits_s.append(unavailability_s(config, replies, tables["latency"], tables["counters"]))
     return {
         **health_columns,
         "unavailability_s": float(np.nanmax(waits_s)),

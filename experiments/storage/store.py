@@ -44,6 +44,7 @@ import pyarrow as pa
 
 from actors.protocols.clients.regions import normal_form
 from experiments.metrics.bottlenecks.detection import with_bottlenecks
+from experiments.metrics.failover import without_rounding_errors
 from experiments.metrics.window_latency import PERCENTILES
 from experiments.schema import suite_order
 from experiments.schema.measures import DIAGNOSTICS, MEASURES
@@ -233,7 +234,7 @@ def all_runs(folder: str | Path) -> pd.DataFrame:
     _check_columns(table, RUNS_COLUMNS, path)
     if not table["run_id"].str.fullmatch("[A-Za-z0-9_-]+").all():  # It becomes a file's name.
         raise ResultsError(f"{path}: invalid run_id")
-    table = _with_former_values(table)
+    table = without_rounding_errors(_with_former_values(table))
     presentations.load(folder)  # The labels and colours of the user's protocols.
     table = with_bottlenecks(_in_normal_form(with_derived_costs(table, folder)))
     with suppress(ValueError):  # The runs can be read without their suite.

@@ -27,6 +27,7 @@ from experiments.metrics.run_metrics import run_metrics
 from experiments.schema.tables import LATENCY_COLUMNS, TIMELINE_COLUMNS
 from experiments.suite.run_config import RunConfig
 from tests.support.results.result_set import runs_of
+from tests.support.simulated import measure
 
 CONFIG = RunConfig(warmup_s=0.2, duration_s=0.3)
 """Its window is the bins 2, 3 and 4."""
@@ -239,6 +240,32 @@ def test_there_is_no_gap_while_one_client_actor_gets_replies() -> None:
 def test_a_gap_lasts_to_the_end_even_if_the_timeline_ends_earlier() -> None:
     numbers = _measure(LONG, _timeline([1] * 50), _latency(), NO_COUNTERS, NO_EVENTS)
     assert numbers["unavailability_s"] == 2.0
+
+
+@pytest.mark.parametrize(("busy_bins", "expected_s"), [((), 0), (range(55, 99), 1.5)])
+def test_an_open_loop_is_down_only_while_a_request_is_outstanding(
+    busy_bins: range, expected_s: float
+) -> None:
+    """The last reply comes 2 s before the window ends. One client actor is sampled rarely."""
+    config = msgspec.structs.replace(LONG, arrival_rate_rps=1.0)
+    rows = [("client_actor-0", each, 0) for each in range(80)]
+    rows += [("client_actor-1", each, int(each in busy_bins)) for each in (*range(56), 79)]
+    counters = pd.DataFrame(rows, columns=["actor", "bin", "outstanding"])
+    replies = np.repeat([1.0, 0.0], [40, 20])
+    assert failover.unavailability_s(config, replies, _latency(), counters) == expected_s
+
+
+@pytest.mark.system
+def test_the_gaps_between_sparse_arrivals_are_no_downtime() -> None:
+    load = {"clients": 9, "arrival_rate_rps": 3, "window": 4, "warmup_s": 1, "duration_s": 5}
+    run = measure(protocol="jpaxos", network_delay_ms=20, faults="1 kill host follower", **load)
+    assert run["unavailability_s"] == pytest.approx(4 * 0.02, rel=0.2)
+
+
+def test_a_harmless_fault_needs_no_recovery_whenever_it_begins() -> None:
+    for tenths in range(10, 40):
+        fault_s = tenths / 10 + 2 - 2  # As measured: since the load began, less the warm-up.
+        assert failover.recovery_s(np.full(60, 9.0), np.array([fault_s])) == 0
 
 
 def test_a_gap_outside_of_the_window_does_not_count() -> None:

@@ -57,6 +57,14 @@ def test_saved_tables_are_read_back_unchanged(tmp_path: Path) -> None:
             pd.testing.assert_frame_equal(rows, table)
 
 
+@pytest.mark.parametrize("column", ["recovery_s", "catch_up_s"])
+def test_a_stored_rounding_error_reads_as_0(tmp_path: Path, column: str) -> None:
+    _record(tmp_path, "a", "b")
+    runs = store.read_runs(tmp_path).assign(**{column: [4.44e-16, 0.7]})
+    runs.to_parquet(tmp_path / "runs.parquet")
+    assert [*store.read_runs(tmp_path)[column]] == [0, 0.7]
+
+
 def test_results_from_before_a_column_was_added_have_its_default(tmp_path: Path) -> None:
     """The same suite can be resumed with them, because its runs keep their ids."""
     (run, *_) = expand(SUITE)
