@@ -114,10 +114,10 @@ class ActorLimits:
         self._executor = executor
         self._executed_before = 0
         self._last_processed_at = self._last_local_at = -math.inf
-        self._threads: ExecutionThreads | None = None
+        self.threads: ExecutionThreads | None = None
         self._cores = config.modelled_cores
         if executor is not None and config.has_execution_threads:
-            self._threads = ExecutionThreads(config, resources, executor)
+            self.threads = ExecutionThreads(config, resources, executor, own_timer or timer)
         self.delay_s = config.network_delay_ms / 1e3
         """How long messages take between hosts."""
         self.is_unlimited = not (config.egress_mbit_s or config.ingress_mbit_s or config.models_cpu)
@@ -162,25 +162,30 @@ class ActorLimits:
         counts = {"modelled_cpu_s": self.cpu_s}
         if not self.is_unlimited:
             counts |= {"modelled_bytes_out": self._bytes_out, "modelled_bytes_in": self._bytes_in}
-        if self._threads is not None:
-            counts["modelled_execution_s"] = self._threads.busiest_s
+        if self.threads is not None:
+            counts["modelled_execution_s"] = self.threads.busiest_s
         if self.models_disk:
             counts |= {"modelled_sync_s": self._sync_s, "modelled_write_s": self._write_s}
         return counts
 
     # --- Messages between hosts ---
 
-    def send_locally(self, now: float) -> float:
-        """Return when a message to an actor of the same host may leave.
+    def send_locally(self, now: float, on_ready: Callable[[float], None]) -> None:
+        """Pass to `on_ready` when a message to an actor of the same host may leave.
 
         The message itself costs nothing. It waits for the CPU time of the requests just executed,
         and for the messages before it.
         """
         ready_at = self._resources.reserve_cpu(now, self._charge_cpu(0.0))
-        if self._threads is not None:
-            ready_at = max(ready_at, self._threads.done_at())
-        self._last_local_at = max(self._last_local_at, ready_at)
-        return self._last_local_at
+
+        def on_executed(executed_at: float) -> None:
+            self._last_local_at = max(self._last_local_at, ready_at, executed_at)
+            on_ready(self._last_local_at)
+
+        if self.threads is None:
+            on_executed(now)
+        else:
+            self.threads.when_finished(now, on_executed)
 
     def send(
         self,
@@ -267,8 +272,8 @@ class ActorLimits:
         waits: a node has one inbox for all peers, which keeps the order of each connection.
         """
         processed_at = self._resources.reserve_cpu(chunk.at, chunk.cpu_s)
-        if self._threads is not None:
-            processed_at = max(processed_at, self._threads.has_room_at)
+        if self.threads is not None:
+            processed_at = max(processed_at, self.threads.has_room_at)
         self._last_processed_at = max(self._last_processed_at, processed_at)
         return self._last_processed_at
 
@@ -278,14 +283,14 @@ class ActorLimits:
         self, now: float, messages: Sequence[Message], sizes: Sequence[int], passed: Passed
     ) -> None:
         """Send replies once they are executed. `passed` gets the time at which they have left."""
-        if self._threads is not None:
-            self._charge_cpu(0.0)
-            groups = (message.group if type(message) is InGroup else 0 for message in messages)
-            if (done_at := self._threads.done_at(groups)) > now:
-                send = partial(self._replies.add, done_at, messages, sizes, passed)
-                self._timer.call_at(done_at, send)
-                return
-        self._replies.add(now, messages, sizes, passed)
+        if self.threads is None:
+            self._replies.add(now, messages, sizes, passed)
+            return
+        self._charge_cpu(0.0)
+        groups = (message.group if type(message) is InGroup else 0 for message in messages)
+        self.threads.when_finished(
+            now, lambda at: self._replies.add(at, messages, sizes, passed), groups
+        )
 
     def _send_replies(self, now: float, piece: list[Part]) -> None:
         """Reserve the CPU for a piece of replies, and then queue it for the network interface."""
@@ -339,10 +344,17 @@ class ActorLimits:
         self._write_s += write_s
         return sync_s + write_s
 
+    def start_execution(self) -> None:
+        """Give the execution threads, if any, what the node has executed. Call it after a drain."""
+        if self.threads is not None:
+            self._charge_cpu(0.0)
+            # Snapshots and batches of duplicates take no time, but count in their turn.
+            self.threads.reserve(self._timer.now(), self._cpu_s_per_execution)
+
     def pending_execution_s(self) -> float:
         """Return how long it takes until the requests just executed have had their CPU time."""
-        if self._threads is not None:
-            return self._threads.pending_s(self._timer.now(), self._cpu_s_per_execution)
+        if self.threads is not None:
+            return self.threads.pending_s(self._timer.now(), self._cpu_s_per_execution)
         if self._executor is None:
             return 0.0
         requests = self._executor.executed_here - self._executed_before
@@ -362,8 +374,8 @@ class ActorLimits:
     def _execute(self, requests: int) -> float:
         """Reserve the execution of requests. Return the share that the next message takes over."""
         execution_s = requests * self._cpu_s_per_execution
-        if self._threads is not None:
-            self._threads.reserve(self._timer.now(), self._cpu_s_per_execution)
+        if self.threads is not None:
+            self.threads.reserve(self._timer.now(), self._cpu_s_per_execution)
             self.cpu_s += execution_s
             return 0.0
         shares = min(requests, self._cores)

@@ -66,6 +66,8 @@ class LimitedNodeRunner(NodeRunner):
         disk = DiskModel(self._sync, limits.sync_bytes_max) if limits.models_disk else None
         super().__init__(me, node, connect, journal, clock, disk=disk)
         self.limits = limits
+        if limits.threads is not None:
+            limits.threads.drain_node = self._drain
         self._dropped = 0
         self._refused = 0
         self._paused_peers: Collection[NodeId] = ()
@@ -94,7 +96,8 @@ class LimitedNodeRunner(NodeRunner):
         send = super().send
         backlogs = self.limits.backlogs
         if is_host_local(self.me, to):
-            self._local.put(self.limits.send_locally(now), 0, partial(send, to, encoded, apart))
+            send_now = partial(send, to, encoded, apart)
+            self.limits.send_locally(now, lambda ready_at: self._local.put(ready_at, 0, send_now))
             return
         if not self.transport.reaches(to):
             backlogs.on_behind(to)
@@ -277,6 +280,10 @@ class LimitedNodeRunner(NodeRunner):
             _log.warning("%s refuses messages of %s: %s", self.me, sender, error)
         if is_last:
             self._drain()
+
+    def _drain(self) -> None:
+        super()._drain()
+        self.limits.start_execution()
 
     def _sync(self, size: int) -> asyncio.Future[None]:
         """Return a future that ends when the modelled disk has synced `size` bytes."""

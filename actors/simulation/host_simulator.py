@@ -121,6 +121,9 @@ class HostSimulator(Simulator):
                 if self.process(peer).is_paused:
                     self._announce_pause(peer)
         super().add(address, node, observer)
+        if (limits := port.limits) is not None and limits.threads is not None:
+            limits.threads.drain_node = partial(self.drain, address)
+            port.process.observers.append(lambda *_: limits.start_execution())
         if self.now < self.load_begins_at:  # Nothing is measured before.
             self._plan(self.load_begins_at, port.process, self._sample, port)
         else:
@@ -404,8 +407,10 @@ class HostSimulator(Simulator):
             self._plan_crossing(left_at + delay_s, bundle)
 
         # The limits may release the messages in several parts, each at its own time.
-        if limits is None or is_local:
-            on_left(_ALL_MESSAGES, limits.send_locally(self.now) if limits else self.now)
+        if limits is None:
+            on_left(_ALL_MESSAGES, self.now)
+        elif is_local:
+            limits.send_locally(self.now, partial(on_left, _ALL_MESSAGES))
         elif to_clients:
             limits.backlogs.count(to, size)
             limits.to_clients(self.now, [record.message for record in messages], sizes, on_left)

@@ -55,7 +55,7 @@ class Rig:
         self.network = Recorder(config)
         self.delivered: list[tuple[float, NodeId, list[Message]]] = []
         self.refused: Message | None = None
-        self.executor = SimpleNamespace(executed_here=0)
+        self.executor = SimpleNamespace(executed_here=0, batches=0, requests=0)
         limits = ActorLimits(config, HostResources(config), self.executor, self.clock)
 
         async def make() -> LimitedNodeRunner:

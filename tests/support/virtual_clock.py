@@ -46,6 +46,11 @@ class VirtualClock:
         heapq.heappush(self._calls, (max(at, self._now), next(self._order), timer, act, arguments))
         return timer
 
+    def pause(self, seconds: float) -> None:
+        """Advance without making any call, as in a stopped process. The due calls are then late."""
+        self._now += seconds
+        self._calls = sorted((max(call[0], self._now), *call[1:]) for call in self._calls)
+
     def run(self, until_s: float, is_over: Callable[[], bool] | None = None) -> bool:
         """Advance to `until_s`, or until `is_over` returns true. Return whether it did."""
         calls = self._calls

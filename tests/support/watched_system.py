@@ -41,5 +41,5 @@ class WatchedSystem(System):
         executed = defaultdict(list)
         for host in self.replicas.values():
             for group, replica in replicas_by_group(host).items():
-                executed[group].append(replica.executor.batches)
+                executed[group].append(replica.executor.finished_batches)
         return max(max(batches) - min(batches) for batches in executed.values())

@@ -9,7 +9,7 @@ A rolling digest covers all executed batches and replies, so that replicas can b
 """
 
 import zlib
-from typing import cast
+from typing import NamedTuple, cast
 
 import msgspec
 import numpy as np
@@ -30,6 +30,13 @@ from actors.protocols.types import RemoteProtocolError
 REPLY_BYTES_INLINE = 16
 
 
+class Executed(NamedTuple):
+    """Numbers of executed batches and requests, without duplicates."""
+
+    batches: int
+    requests: int
+
+
 class Executor:
     """Executes batches on a service, each request exactly once."""
 
@@ -41,6 +48,11 @@ class Executor:
         self.execution_count: U32s = np.zeros(clients, U32)
         """Requests that the service has executed, by client."""
         self.digests = ExecutionDigests()
+        self.by_thread: Executed | None = None
+        """What a modelled execution thread has finished; None if the host has no such thread.
+
+        The state runs ahead of that thread. Only what it has finished is reported as executed.
+        """
         # The same memory: single elements are faster to access.
         self._sequence_of = self.last_sequence.data
         self._count_of = self.execution_count.data
@@ -55,6 +67,11 @@ class Executor:
     def executed_here(self) -> int:
         """Number of requests that were executed here, and not restored from a snapshot."""
         return self.requests - self._restored + self._reads
+
+    @property
+    def finished_batches(self) -> int:
+        """Number of executed batches that do not wait for a modelled execution thread."""
+        return self.batches if self.by_thread is None else self.by_thread.batches
 
     def execute(self, batch: bytes) -> RequestBatch:
         """Execute an encoded batch; return the reply to the last request of each client in it.
@@ -139,7 +156,8 @@ class Executor:
 
     def counts(self) -> dict[str, float]:
         """Return the numbers of executed batches and requests, without duplicates."""
-        return {"batches_executed": self.batches, "requests_executed": self.requests}
+        batches, requests = self.by_thread or (self.batches, self.requests)
+        return {"batches_executed": batches, "requests_executed": requests}
 
     def _execute(self, requests: RequestBatch) -> RequestBatch:
         if not requests.count:

@@ -53,7 +53,7 @@ class GroupedReplica:
             group.number: create(group, self._journal.records_of(group.number)) for group in groups
         }
         """By the number of their group."""
-        self.executor = GroupExecutors(self.replicas)
+        self.executor = GroupExecutors(self.replicas, self._wake)
         self._undrained: dict[int, None] = {}  # An ordered set of the groups that had an event.
         self._await_heartbeat: set[int] = set()
         self._alive: defaultdict[NodeId, list[tuple[int, Alive]]] = defaultdict(list)
@@ -210,7 +210,9 @@ class GroupedReplica:
 class GroupExecutors:
     """What all groups of a host have executed, for its modelled CPU and for reports."""
 
-    def __init__(self, replicas: Mapping[int, ReplicaNode]) -> None:
+    def __init__(self, replicas: Mapping[int, ReplicaNode], wake: Callable[[int], object]) -> None:
+        self.wake = wake
+        """Includes a group in the next drain, because its execution thread has advanced."""
         self.by_group = {group: replica.executor for group, replica in replicas.items()}
         self._executors = list(self.by_group.values())
 

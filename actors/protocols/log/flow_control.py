@@ -17,6 +17,7 @@ costs at most a timeout.
 from math import inf
 from typing import NamedTuple
 
+from actors.protocols.execution.executor import Executor
 from actors.protocols.log.batch_counts import BatchCounts
 from actors.protocols.log.context import Context, Part
 from actors.protocols.log.log import Log
@@ -42,7 +43,7 @@ class FlowControl(Part):
     In Mencius, each replica is both. `open_batches` may be under way in the whole system.
     """
 
-    def __init__(self, context: Context, log: Log, open_batches: int) -> None:
+    def __init__(self, context: Context, log: Log, open_batches: int, executor: Executor) -> None:
         super().__init__(context)
         config = context.config
         self.is_on = config.lagging_replicas == "wait"
@@ -54,6 +55,7 @@ class FlowControl(Part):
         self._bound_batches = lag_batches + 3 * open_batches
         self._open_batches = open_batches
         self._executed = BatchCounts(log, config.retained_log_bytes_max, self._bound_batches)
+        self._executor = executor
         self._reported_batches = 0
         self._led_view: View | None = None
         self._ceilings: dict[ReplicaId, _Ceiling] = {}
@@ -62,7 +64,13 @@ class FlowControl(Part):
     def batches_max(self) -> int:
         """How many batches the log may hold, counted from its start and with open proposals."""
         lowest = min((ceiling.batches for ceiling in self._ceilings.values()), default=inf)
-        return int(min(lowest, self._executed.total + self._bound_batches))
+        return int(min(lowest, self._finished_batches + self._bound_batches))
+
+    @property
+    def _finished_batches(self) -> int:
+        """The executed batches, without those that wait for an execution thread."""
+        total, by_thread = self._executed.total, self._executor.by_thread
+        return total if by_thread is None else min(total, by_thread.batches)
 
     @property
     def must_wait(self) -> bool:
@@ -103,7 +111,7 @@ class FlowControl(Part):
 
     def take_due_report(self) -> bool:
         """Return whether this replica reports its progress now."""
-        batches = self._executed.total
+        batches = self._finished_batches
         is_due = batches >= self._reported_batches + self._report_batches
         if is_due:
             self._reported_batches = batches

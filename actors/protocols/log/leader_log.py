@@ -104,7 +104,7 @@ class LeaderLog(Learner):
         self.reads = LocalReads(context, self._consensus, self._lease, self.log, executor)
         disseminated = config.dissemination_window * config.replicas
         self._flow_control = FlowControl(
-            context, self.log, config.window if payloads is None else disseminated
+            context, self.log, config.window if payloads is None else disseminated, executor
         )
         self._answers_reads = config.reads_from != "log"
         self._preferred_leader: PreferredLeader | None = None
@@ -228,7 +228,7 @@ class LeaderLog(Learner):
 
     def mark_executed(self, instance: Instance) -> None:
         """Record that this replica has executed all instances up to `instance`."""
-        self.executed = instance + 1
+        super().mark_executed(instance)
         if self._flow_control.is_on:
             self._flow_control.record_executed(self.executed, self._executor.batches)
         if self._answers_reads:
@@ -360,7 +360,7 @@ class LeaderLog(Learner):
         self._update_flow_control(now)
         self.reads.on_heartbeat(now)
         if self._preferred_leader is not None:
-            self._preferred_leader.on_heartbeat(self.executed, now)
+            self._preferred_leader.on_heartbeat(self.first_unfinished(), now)
 
     def _update_flow_control(self, now: float) -> None:
         self._flow_control.read_reports(self.view if self.is_leader else None, now)

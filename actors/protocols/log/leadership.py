@@ -84,7 +84,7 @@ class Leadership(Part):
 
     def send_alive(self, to: Sequence[NodeId], now: float) -> None:
         """Send a heartbeat."""
-        undecided, executed = self._learner.log.first_undecided, self._learner.executed
+        undecided, executed = self._learner.log.first_undecided, self._learner.first_unfinished()
         silent = self._peers.suspects(now)
         alive = Alive(self._consensus.view, undecided, executed, self.has_leader, silent)
         self._out.broadcast(to, alive)

@@ -11,6 +11,7 @@ at most `retained_log_bytes_max` of executed instances. A snapshot covers the ol
 it sends one, it keeps more (`retention`).
 """
 
+from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from typing import Protocol
 
@@ -79,6 +80,8 @@ class Learner:
         self._me = self.peers.me
         self._others = other_replicas(self._me, config.replicas)
         self._executor = executor
+        self._unfinished: deque[tuple[Instance, int]] = deque()
+        """Instances that wait for an execution thread, with the number of batches to their end."""
         self._payloads = payloads
         self._retained_log_bytes_max = config.retained_log_bytes_max
         self._has_restored = False
@@ -118,6 +121,19 @@ class Learner:
     def take_decided(self) -> Iterator[tuple[Instance, bytes]]:
         """Yield new decisions in order, each once."""
         return self.log.drain_decided()
+
+    def mark_executed(self, instance: Instance) -> None:
+        """Record that this replica has executed all instances up to `instance`."""
+        self.executed = instance + 1
+        if self._executor.by_thread is not None:
+            self._unfinished.append((instance, self._executor.batches))
+
+    def first_unfinished(self) -> Instance:
+        """Return `executed` as others learn it: without what waits for an execution thread."""
+        unfinished = self._unfinished
+        while unfinished and unfinished[0][1] <= self._executor.finished_batches:
+            unfinished.popleft()
+        return unfinished[0][0] if unfinished else self.executed
 
     def take_restored(self) -> bool:
         """Return whether a snapshot was restored into the executor since the last call."""
@@ -171,7 +187,7 @@ class Learner:
     def _measure_lag(self, now: float) -> None:
         """Update `unacknowledged`. Replicas that were down from the start do not count."""
         positions = (peer.acknowledged(now) for peer in self.peers if peer.executed)
-        self.unacknowledged = self.log.first_undecided - min([self.executed, *positions])
+        self.unacknowledged = self.log.first_undecided - min([self.first_unfinished(), *positions])
 
     def _on_probe(self, sender: ReplicaId, message: Probe, _: float) -> None:
         self._out.send(NodeId("replica", sender), ProbeReply(message.sent_s))

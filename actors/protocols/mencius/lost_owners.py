@@ -69,7 +69,10 @@ class LostOwners(Part):
         has_quorum = self._detector.can_lead(now, is_candidate=True)
         is_new |= self._detector.record_report(peers.me, VIEW, silent, has_leader=has_quorum)
         if is_new or is_heartbeat:
-            undecided, executed = self._learner.log.first_undecided, self._learner.executed
+            undecided, executed = (
+                self._learner.log.first_undecided,
+                self._learner.first_unfinished(),
+            )
             self._out.broadcast(self._others, Alive(VIEW, undecided, executed, has_quorum, silent))
         without_quorum = self._detector.leaderless(VIEW)
         with_quorum = peers.connected(now) & ~bits(without_quorum)

@@ -70,7 +70,9 @@ class MenciusLog(Learner):
         """This replica as the owner of its instances."""
         self.revocation = Revocation(context, self.log)
         self.lost_owners = LostOwners(context, self)
-        self._flow_control = FlowControl(context, self.log, config.window * config.replicas)
+        self._flow_control = FlowControl(
+            context, self.log, config.window * config.replicas, executor
+        )
         self._stored_undecided: Instance = 0  # The journal has the decisions below it.
         self._reported_undecided: Instance = 0  # The first undecided one at the last heartbeat.
         self._handlers |= {
@@ -112,7 +114,7 @@ class MenciusLog(Learner):
 
     def mark_executed(self, instance: Instance) -> None:
         """Record that this replica has executed all instances up to `instance`."""
-        self.executed = instance + 1
+        super().mark_executed(instance)
         if self._flow_control.is_on:
             self._flow_control.record_executed(self.executed, self._executor.batches)
 

@@ -189,7 +189,7 @@ class ProxyRoutes(RelayRoutes):
             self.repliers = {
                 instance: proxy for instance, proxy in self.repliers.items() if instance >= executed
             }
-            self._executed_before.append(executed)
+            self._executed_before.append(self._log.first_unfinished())
 
     def _set_replier(self, instance: Instance, proxy: ReplicaId) -> None:
         """Have the proxy answer the requests of an instance, unless it is the leader's turn."""

@@ -9,6 +9,7 @@ from actors.protocols.messages import Accept, Alive, ReadMark, Replies, Requests
 from actors.protocols.spaxos.messages import BatchPayload
 from actors.protocols.speeds import Speeds
 from actors.protocols.types import LocalProtocolError, NodeId, RemoteProtocolError
+from actors.transport.clock import TIMER_RESOLUTION_S
 from actors.transport.codec import encode
 from actors.transport.framing import FRAME_BYTES_MIN
 from tests.actors.protocols.manual_network import columns
@@ -170,6 +171,26 @@ def test_messages_wait_for_the_cpu_time_of_executed_requests(to: NodeId) -> None
     assert rig.sent_at() == pytest.approx(70e-6)
     rig.send(to)
     assert rig.cpu_us() == pytest.approx(70), "once"
+
+
+@pytest.mark.parametrize("to", [CLIENT_ACTOR, LOCAL])
+@pytest.mark.parametrize(
+    ("stopped_s", "expected_s"), [(1.04, [1.04, 2, 3]), (10, [10, 10.95, 11.95])]
+)
+def test_a_pause_stops_the_execution_thread_but_a_late_timer_does_not(
+    to: NodeId, stopped_s: float, expected_s: list[float]
+) -> None:
+    rig = Rig(**CPU_ONLY, cpu_us_per_executed_request=1e3, modelled_cores=2)
+    rig.clock.resolution_s = TIMER_RESOLUTION_S
+    for _ in expected_s:
+        rig.executor.executed_here += 1000
+        rig.send(to)
+    rig.clock.pause(stopped_s)
+    sent_at = []
+    for count in range(1, 4):
+        assert rig.clock.run(20.0, lambda count=count: len(rig.network.sent) >= count)
+        sent_at.append(rig.clock.now())
+    assert sent_at == pytest.approx(expected_s, abs=TIMER_RESOLUTION_S)
 
 
 # --- Order, chunks and limits ---------------------------------------------------------------------

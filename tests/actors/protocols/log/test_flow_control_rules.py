@@ -4,6 +4,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from actors.protocols.config import Config
+from actors.protocols.execution.executor import Executor
 from actors.protocols.log.context import Context
 from actors.protocols.log.durable_state import DurableState
 from actors.protocols.log.flow_control import FlowControl
@@ -11,6 +12,7 @@ from actors.protocols.log.log import Log
 from actors.protocols.log.peers import Peers
 from actors.protocols.node import EffectBuffer
 from actors.protocols.registry import quorums_of
+from actors.services.null import NullService
 
 CONFIG = Config(lagging_replicas="wait", execution_backlog_max=8)
 BOUND = 8 // 2 + 3 * 2
@@ -26,7 +28,7 @@ class Leader:
     def __init__(self, history: History, size: int = 1) -> None:
         peers, out = Peers(0, CONFIG), EffectBuffer()
         context = Context(CONFIG, peers, quorums_of(CONFIG), DurableState(CONFIG, out, ()), out)
-        self.flow = FlowControl(context, Log(), open_batches=2)
+        self.flow = FlowControl(context, Log(), 2, Executor(NullService(), CONFIG.clients))
         self.follower, peers[2].is_disconnected = peers[1], True
         self.size, self.executed, self.view = size, 0, 0
         for event, number in [*history, ("connect", 1)]:
