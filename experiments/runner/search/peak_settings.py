@@ -64,6 +64,9 @@ STALLS_MAX = 3
 
 TRIALS_MAX = 12
 
+BURST_RETRIES_MAX = 2
+"""If this many retries with fewer clients also beat the capacity, a burst is not the reason."""
+
 REAL_SPEEDUP_MIN = 1.1
 """The speedup that a step needs on real hosts, where equal trials differ by several percent."""
 
@@ -112,7 +115,9 @@ class PeakSettings:
             return None
         tried = {_trial_key(tried_config) for tried_config, _ in trials}
         without_burst = correct_for_burst(last_config, last_row)
-        if without_burst is not None and _trial_key(without_burst) not in tried:
+        bursts = sum(correct_for_burst(*trial) is not None for trial in trials)
+        may_retry = bursts <= BURST_RETRIES_MAX or not self._sizing.checks_peaks
+        if may_retry and without_burst is not None and _trial_key(without_burst) not in tried:
             return without_burst
         promising_index = most_promising_index(trials, self._speedup_min)
         config, row = trials[promising_index]

@@ -48,6 +48,8 @@ def best_rps(trials: Sequence[Trial]) -> float:
 def best_trial(trials: Sequence[Trial]) -> Trial:
     """Return the first trial with about the highest throughput, preferring one that saturates."""
     most_rps = max(_sustainable_rps(*trial) for trial in trials)
+    if not most_rps:  # The fewer clients, the smaller their burst or a follower's lag.
+        trials = sorted(trials, key=lambda trial: trial[0].clients)
     fastest = [trial for trial in trials if SPEEDUP_MIN * _sustainable_rps(*trial) >= most_rps]
     saturating = [(config, row) for config, row in fastest if is_peak(row)]
     return saturating[0] if saturating else fastest[0]

@@ -55,6 +55,17 @@ def test_a_case_without_a_peak_is_named_at_once_and_keeps_its_clients(tmp_path) 
     assert (three.has_peak, single.has_peak) == (True, False)
 
 
+def test_a_search_stops_shedding_clients_if_that_leaves_it_above_the_capacity() -> None:
+    suite = suite_of(**HOSTS, request_bytes=1000, warmup_s=1, duration_s=2)
+    (search,) = EqualLoadPlan(suite, {}).searches
+    first = row(search.next.config, with_cause=True)
+    rate_rps = 1.03 * first["capacity_rps"]
+    while search.next:
+        search.add(first | {"throughput_rps": rate_rps, "completed": 2 * rate_rps})
+    assert len(search.trials) == 3
+    assert search.peak.clients == search.trials[-1][0].clients
+
+
 def test_slow_execution_gets_about_as_many_clients_as_it_needs() -> None:
     suite = suite_of(**HOSTS, cpu_us_per_executed_request=300_000)
     (trial,) = EqualLoadPlan(suite, {}).ready()
