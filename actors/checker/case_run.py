@@ -1,7 +1,8 @@
 """Leads the system of one case through its phases, and collects the violations.
 
 1. The faults happen.
-2. They are repaired: the network recovers, and hosts restart if they may.
+2. They are repaired: the network recovers, and hosts restart if they may. In some scenarios, every
+   replica must now catch up, under load or before paused clients resume.
 3. Every client must get replies, even if the scenario keeps a minority cut off.
 4. With all links restored, every replica must rejoin, catch up and serve clients.
 5. The checkers judge the history.
@@ -15,7 +16,7 @@ from typing import cast
 
 from actors.checker.checkers import check_all
 from actors.checker.failures import describe_failure, describe_stall
-from actors.checker.faults import FAULTS_S, FaultScheduler
+from actors.checker.faults import FaultScheduler
 from actors.checker.groups import partition
 from actors.checker.history import History
 from actors.checker.leader_search import LeaderSearch
@@ -30,7 +31,7 @@ from actors.checker.proofs import (
 )
 from actors.checker.quiet import quiet
 from actors.checker.recorder import RecordedClients, Recorder
-from actors.checker.redundancy import await_catch_up
+from actors.checker.redundancy import await_catch_up, await_idle_catch_up
 from actors.checker.restores import JournalInspector
 from actors.checker.violations import Violation, checker_of, proof_of
 from actors.protocols.node import Node
@@ -85,6 +86,8 @@ class CaseRun:
         self._fault_scheduler.begin(skipped_faults)
         self._inspector = JournalInspector(system)
         self._inspector.begin()
+        if self._scenario.inspects_snapshots:
+            recorder.restore_observers.append(self._inspector.inspect_soon)
         self._leader_search = LeaderSearch(system)
         self._healed_at_s = 0.0
         self._stall: str | None = None
@@ -137,7 +140,7 @@ class CaseRun:
 
     def _inject_faults(self) -> Iterator[str]:
         self._world.run(self._nemesis.faults_s)
-        self._world.wait(self._have_faults_ended, FAULTS_S, STEP_S)
+        self._world.wait(self._have_faults_ended, self._nemesis.overtime_s, STEP_S)
         if self._scenario.outlasts_limits:
             yield from self._check_memory_during_fault()
 
@@ -161,8 +164,8 @@ class CaseRun:
 
     def _repair_faults(self) -> Iterator[str]:
         self._heal_all_but_lasting_cuts()
-        if self._scenario.awaits_catch_up:
-            yield from await_catch_up(self._system, RECOVERY_DEADLINE_S)
+        if self._scenario.keeps_up_periods:
+            yield from self._await_catch_up()
         self._healed_at_s = self._world.now
         if self._scenario.awaits_leader:
             yield from self._await_leader()
@@ -182,6 +185,17 @@ class CaseRun:
             if self._system.can_restart(host) and host not in self._nemesis.stay_down:
                 self._system.restart(host)
         self._nemesis.cut_lasting_links()
+
+    def _await_catch_up(self) -> Iterator[str]:
+        clients = [NodeId("client_actor", number) for number in range(self._config.client_actors)]
+        if not any(self._world.process(address).is_paused for address in clients):
+            periods = self._scenario.keeps_up_periods
+            deadline_s = min(self._scenario.keeps_up_within_s, RECOVERY_DEADLINE_S)
+            yield from await_catch_up(self._system, deadline_s, periods)
+            return
+        yield from await_idle_catch_up(self._system, RECOVERY_DEADLINE_S)
+        for address in clients:
+            self._system.resume(address)
 
     def _await_leader(self, instead_of: ReplicaId | None = None) -> Iterator[str]:
         """Wait for a leader other than `instead_of`. Yield a violation if none comes in time.

@@ -15,7 +15,7 @@ from actors.simulation.simulator import Simulator
 FAULTS_S = 0.2
 """For how long faults usually happen, in simulated seconds from the start of a run."""
 WAIT_MAX_S = 0.1
-"""How long a fault waits for its condition before it happens anyway."""
+"""How long a fault usually waits for its condition before it happens anyway."""
 POLL_S = 0.000_5
 """How often to check the condition."""
 
@@ -39,6 +39,8 @@ class Fault(NamedTuple):
     """State that the fault waits for once its time has come."""
     follows: bool = False
     """Whether `at_s` counts from the previous fault, as within an attack."""
+    wait_max_s: float = WAIT_MAX_S
+    """How long the fault waits for its condition."""
 
 
 Draw = Callable[[], Iterator[Fault]]
@@ -77,7 +79,8 @@ class FaultScheduler:
         self._is_over = True
 
     def _plan(self, number: int, due_s: float) -> None:
-        self._world.schedule(due_s, partial(self._inject, number, due_s + WAIT_MAX_S))
+        until_s = due_s + self.faults[number].wait_max_s
+        self._world.schedule(due_s, partial(self._inject, number, until_s))
 
     def _inject(self, number: int, until_s: float) -> None:
         """Inject a fault once its condition holds, or at `until_s`. Then plan its successor."""

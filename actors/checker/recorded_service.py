@@ -43,6 +43,7 @@ class RecordedService:
         service: Service,
         moment: Callable[[], Moment],
         clock: Callable[[], float] = lambda: 0.0,
+        on_restore: Callable[[], None] = lambda: None,
     ) -> None:
         self.commands: list[bytes] = []
         """The tagged commands executed so far, including those in an installed snapshot."""
@@ -59,6 +60,7 @@ class RecordedService:
         self._service = service
         self._moment = moment
         self._clock = clock
+        self._on_restore = on_restore
 
     # --- The service ---
 
@@ -100,6 +102,7 @@ class RecordedService:
             self.moments, self._times_s = [], []
         self.commands = commands
         self._time_new_commands()
+        self._on_restore()
 
     def _time_new_commands(self) -> None:
         new = len(self.commands) - len(self.moments)

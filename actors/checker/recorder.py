@@ -44,6 +44,8 @@ class Recorder:
         """Requests that need no order."""
         self.violations: list[str] = []
         """Violations that were observed during the run, and leave no trace in the history."""
+        self.restore_observers: list[Callable[[ReplicaId], None]] = []
+        """Each is told the host of a replica that installs a snapshot or a checkpoint."""
         self._config = config
         self._create_service = SERVICES.find(config.service).service
         self._clock = clock
@@ -88,7 +90,13 @@ class Recorder:
     def service(self, host: ReplicaId, group: int = 0) -> RecordedService:
         """Create the service for a new incarnation of a replica, in the only group."""
         assert not group, group
-        recorded = self._service_type(self._create_service(), lambda: self._moment, self._clock)
+
+        def on_restore() -> None:
+            for observer in self.restore_observers:
+                observer(host)
+
+        service = self._create_service()
+        recorded = self._service_type(service, lambda: self._moment, self._clock, on_restore)
         self._services[host].append(recorded)
         return recorded
 

@@ -45,15 +45,19 @@ class JournalInspector:
         self._system = system
 
     def begin(self) -> None:
-        """Schedule the inspections, if the replicas store their votes."""
-        if self._system.config.crash_model != "full":
-            return
+        """Schedule the periodic inspections."""
         for number in range(1, INSPECTIONS + 1):
             host = number % self._system.config.replicas
             inspect = partial(self._inspect, host)
             self._system.world.schedule(number * INSPECTION_INTERVAL_S, inspect)
 
+    def inspect_soon(self, host: ReplicaId) -> None:
+        """Inspect a host as soon as it has handled the current event."""
+        self._system.world.schedule(self._system.world.now, partial(self._inspect, host))
+
     def _inspect(self, host: ReplicaId) -> None:
+        if self._system.config.crash_model != "full":
+            return
         world = self._system.world
         replica = self._system.replicas.get(host)
         process = world.process(NodeId("replica", host))

@@ -2,7 +2,7 @@
 
 `draw_config` begins with the usual settings. The scenario of the case then overrides some of them,
 often with one of the named sets below. Last come the optional features that the scenario leaves
-open. The names are fields of `WorkloadConfig`. A tuple means that one of its values is drawn, and
+open. The names are fields of `CaseConfig`. A tuple means that one of its values is drawn, and
 costs one random draw. So adding a tuple, or moving one, changes the case of every seed.
 
 The values are extremes rather than realistic: a size of 1 or 20 bytes makes a limit apply at once,
@@ -16,6 +16,7 @@ from typing import Any
 from msgspec.structs import replace
 
 from actors.protocols.config import ReadsFrom, WorkloadConfig
+from actors.protocols.log.log import ENTRY_BYTES
 from actors.protocols.registry import PROTOCOLS
 from actors.simulation.network import Network
 
@@ -28,6 +29,14 @@ Each setting has one of three forms:
 - A tuple, from which one value is drawn. A value that is repeated in it is more likely.
 - A function that takes the settings drawn so far, and returns a value or a tuple.
 """
+
+
+class CaseConfig(WorkloadConfig, frozen=True, kw_only=True):
+    """The settings of a case. Limits that are fixed in all other runs are settings here."""
+
+    copy_bytes_negligible: int = WorkloadConfig().copy_bytes_negligible
+    fetch_batches_max: int = WorkloadConfig().fetch_batches_max
+
 
 _BATCHES_PER_FRAME = 3
 """A frame must have room for this many full batches."""
@@ -173,6 +182,52 @@ FULL_BACKLOGS = LOW_LIMITS | {
 }
 """Settings with which a replica that lacks a batch follows the log until it reaches its limits."""
 
+SHRUNK_LIMITS: Settings = {
+    **STEADY_LOAD,
+    "clients": 3,
+    "crash_model": (*CRASH_MODELS, "full"),
+    "lagging_replicas": ("leave_behind",) * 4 + ("wait",),  # A leader that waits fills no limit.
+    "frame_bytes_max": 3000,
+    "request_bytes": 200,
+    "dissemination_batch_bytes_max": 50,
+    "retained_log_bytes_max": (1, 1500, 3000, 9000),
+    "queue_bytes_max": lambda config: (_queue_for_bursts(config), config.queue_bytes_max),
+    "journal_bytes_max": (500, 3000),
+    "copy_bytes_negligible": 0,
+    "fetch_batches_max": (2, 64),
+}
+"""Settings with which a lag of a few timeouts reaches every limit on catching up."""
+
+LARGE_BATCHES: Settings = {
+    **SHRUNK_LIMITS,
+    "request_bytes": (400, 900, 900),
+    "retained_log_bytes_max": (1, 1500, 3000, 6000),
+    "batch_bytes_max": (20, 90),
+    # A full replica still takes this many batches, so high values would hide that it is full.
+    "execution_backlog_max": (4, 4, 16),
+    "dissemination_window": (1, 1, 2),
+    "reads_from": "log",
+    "kv_get_fraction": (0.0, 0.0, 0.5),
+    "kv_writes": "put",  # A compare-and-set has two values, so three would not fit a frame.
+}
+"""Settings with which payloads reach their limits before their ids do."""
+
+MIXED_BATCHES: Settings = {
+    **SHRUNK_LIMITS,
+    "frame_bytes_max": 12_000,
+    "request_bytes": 3900,
+    "retained_log_bytes_max": 1 << 20,
+    "service": "kv",
+    "reads_from": "log",
+    "kv_get_fraction": 0.5,
+    "kv_writes": "put",
+    "fetch_batches_max": (2, 64, 64),
+}
+"""Settings with which the batches of one query can exceed a frame.
+
+A query asks for as many as would fit a response if they were like the latest one: here a read.
+"""
+
 ONE_KEY = {"service": "kv", "kv_keys": 1}
 """Settings with which all requests conflict, so that a stale read shows."""
 
@@ -223,9 +278,7 @@ def draw_config(
     declaration = PROTOCOLS.find(protocol)
     # The seeds cycle through the variants of the protocol, such as Raft's rules of election.
     options = declaration.checked_options[seed % len(declaration.checked_options)]
-    config = WorkloadConfig(
-        seed=seed, protocol=protocol, protocol_options=options, replicas=replicas
-    )
+    config = CaseConfig(seed=seed, protocol=protocol, protocol_options=options, replicas=replicas)
     for name, setting in (*_USUAL.items(), *changes.items()):
         config = replace(config, **{name: _draw_value(setting, config, rng)})
     # A separate stream, so that a new optional feature changes no case's network or faults.
@@ -256,6 +309,15 @@ def _fitting_a_frame(config: WorkloadConfig, *sizes_bytes: int) -> tuple[int, ..
 def _holding_batches(config: WorkloadConfig, *frames_bytes: int) -> tuple[int, ...]:
     batch_bytes = max(config.batch_bytes_max, config.dissemination_batch_bytes_max)
     return tuple(size for size in frames_bytes if _BATCHES_PER_FRAME * batch_bytes <= size)
+
+
+def _queue_for_bursts(config: WorkloadConfig) -> int:
+    """Return a send queue whose longest burst holds one request of each client.
+
+    A request takes at least two round trips. So the writes take at most half of what a transfer
+    achieves, which is what `retention` requires.
+    """
+    return 2 * config.clients * (config.request_bytes + ENTRY_BYTES)
 
 
 def _can_form_groups(config: WorkloadConfig) -> bool:

@@ -659,6 +659,16 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         return min(1 << 16, self.frame_bytes_max // 16)
 
     @property
+    def fetch_batches_max(self) -> int:
+        """Batches per query. It bounds the response if they are much larger than the latest one."""
+        return 64
+
+    @property
+    def copy_bytes_negligible(self) -> int:
+        """How much a checkpoint may always copy without being postponed: about one batch."""
+        return 64 << 10
+
+    @property
     def stability_quorum(self) -> int:
         """The number of replicas that must store a batch before it may be ordered: f + 1."""
         return (self.replicas - 1) // 2 + 1

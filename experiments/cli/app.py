@@ -406,8 +406,8 @@ def check(
             "forgotten, tight, isolated, connections, reads, rivals, unsynced, promises, "
             "split-votes, terms, checkpoints, skips, fills, revokers, idle, groups, "
             "groups-restarts, late-answers, out-of-sequence, lagging, balancing, successor, "
-            "transfers, detours, lasting, starved, swarm, or all in turn. "
-            "The plots are adversarial scenarios.",
+            "transfers, detours, lasting, starved, limits, backlogs, backlogs-idle, fetches, "
+            "swarm, or all in turn. The plots are adversarial scenarios.",
         ),
     ] = "all",
     seed: Annotated[

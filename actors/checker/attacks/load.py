@@ -28,11 +28,6 @@ STAND_IN = 1
 class LoadAttacks(AttackSteps):
     """Draws faults around catching up, and around transfers of the leadership."""
 
-    @property
-    def _timeout_s(self) -> float:
-        """The time after which a replica suspects a silent peer."""
-        return self._system.config.suspect_timeout_ms / 1e3
-
     def _follower_returns(self) -> Iterator[Fault]:
         """Let a follower miss more than the log retains. The leader may then depend on it."""
         follower, *others = self._rng.sample(self._others(LEADER), len(self._hosts) - 1)

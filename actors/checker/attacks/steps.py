@@ -48,6 +48,8 @@ class AttackSteps:
         """Number of restarted hosts."""
         self.faults_s = FAULTS_S
         """How long the faults last, unless an attack takes longer."""
+        self.overtime_s = FAULTS_S
+        """How much longer an attack may take."""
         self.leader_must_stay = NEVER
         """When the leader reaches all hosts that it needs."""
         self.replies_must_flow = NEVER
@@ -68,6 +70,11 @@ class AttackSteps:
         status = system.statuses[0]
         self.can_split_votes = status.can_split_votes or status.views_per_term > 1
         """Whether elections work as in Raft, where a candidate with an older log loses."""
+
+    @property
+    def _timeout_s(self) -> float:
+        """The time after which a replica suspects a silent peer."""
+        return self._system.config.suspect_timeout_ms / 1e3
 
     # --- Hosts and random draws ---
 

@@ -13,17 +13,21 @@ from actors.checker.attacks.owners import OwnerAttacks
 from actors.checker.attacks.steps import Interval
 from actors.checker.faults import FAULTS_S, Fault
 from actors.checker.nemesis.general import PHASE_S, GeneralScenarios
+from actors.checker.nemesis.lags import Lags
 from actors.checker.nemesis.scenario import Catalogue
 from actors.checker.nemesis.swarm import Mix
 from actors.checker.settings import (
     BACKPRESSURE,
     FULL_BACKLOGS,
     GROUPS,
+    LARGE_BATCHES,
     LONG_SNAPSHOTS,
     LONG_TIMEOUTS,
     LOW_LIMITS,
     MANY_INSTANCES,
     MANY_KEYS,
+    MIXED_BATCHES,
+    SHRUNK_LIMITS,
     SMALL_FRAMES,
     STABLE_VIEWS,
     STEADY_LOAD,
@@ -59,7 +63,23 @@ def _orders_ids_by_paxos(protocol: Protocol) -> bool:
     return protocol.specification == "paxos" and protocol.orders_ids
 
 
-class ExtraScenarios(GeneralScenarios, OwnerAttacks, DelayAttacks, LoadAttacks):
+def _declares_a_log(protocol: Protocol) -> bool:
+    # Any other protocol may rightly catch up in its own way, such as only with the next request.
+    return protocol.specification in ("paxos", "raft", "mencius")
+
+
+_AT_LIMITS = {
+    "network": steady_network,
+    "inspects_snapshots": True,
+    # A replica that needs one snapshot after another can still keep up for a timeout after each.
+    "keeps_up_periods": 3,
+    # Given longer, it may also keep up for all periods by chance. The longest seen is 3.2 s.
+    "keeps_up_within_s": 6.0,
+}
+"""What the scenarios with shrunk limits have in common."""
+
+
+class ExtraScenarios(GeneralScenarios, Lags, OwnerAttacks, DelayAttacks, LoadAttacks):
     """Each method draws the faults of one scenario."""
 
     @EXTRA.add(**SWARM, network=swarm_network, varies_snapshots=True)
@@ -182,7 +202,7 @@ class ExtraScenarios(GeneralScenarios, OwnerAttacks, DelayAttacks, LoadAttacks):
         crash_model="full",
         service="null",
         network=steady_network,
-        awaits_catch_up=True,
+        keeps_up_periods=1,
     )
     def lagging(self) -> Iterator[Fault]:
         """A follower fetches a large snapshot under load, and must not depose the leader."""
@@ -221,7 +241,7 @@ class ExtraScenarios(GeneralScenarios, OwnerAttacks, DelayAttacks, LoadAttacks):
     @EXTRA.add(
         **STEADY_LOAD | {"retained_log_bytes_max": (1000, 1 << 20)},
         network=steady_network,
-        awaits_catch_up=True,
+        keeps_up_periods=1,
     )
     def detours(self) -> Iterator[Fault]:
         """A follower returns under load. It must catch up, although some links stay cut."""
@@ -261,3 +281,29 @@ class ExtraScenarios(GeneralScenarios, OwnerAttacks, DelayAttacks, LoadAttacks):
         yield from self._faults_of(Mix(kinds, span_s=2 * FAULTS_S), self._rng.randint(1, 4))
         if self._rng.random() < 0.5:
             yield from self._lose_a_minority()
+
+    @EXTRA.add(**SHRUNK_LIMITS, **_AT_LIMITS, applies_to=_declares_a_log)
+    def limits(self) -> Iterator[Fault]:
+        """A host lags beyond its limits. It must catch up, whether the load goes on or ends."""
+        return self._lag_beyond_limits(self._draw_host(), ends_load=self._rng.random() < 0.5)
+
+    @EXTRA.add(
+        **{**LARGE_BATCHES, "execution_backlog_max": (4, 32, 32)},
+        **_AT_LIMITS,
+        applies_to=_orders_ids_by_paxos,
+    )
+    def backlogs(self) -> Iterator[Fault]:
+        """A host lags beyond its limits on batches. It must catch up under load, over bad links."""
+        host = self._rng.choice(self._hosts[1:])  # In `limits`, the leader may lag too.
+        yield from self._lag_beyond_limits(host, ends_load=False)
+        yield from self._lasting_handicaps(host)
+
+    @EXTRA.add(**LARGE_BATCHES, **_AT_LIMITS, applies_to=_orders_ids_by_paxos)
+    def backlogs_idle(self) -> Iterator[Fault]:
+        """A host lags beyond its limits on batches. It must catch up after the load has ended."""
+        return self._lag_beyond_limits(self._draw_host(), ends_load=True)
+
+    @EXTRA.add(**MIXED_BATCHES, **_AT_LIMITS, applies_to=_orders_ids_by_paxos)
+    def fetches(self) -> Iterator[Fault]:
+        """A host misses more batches than fit a response or a frame, and needs no snapshot."""
+        return self._long_fetch(self._draw_host(), ends_load=self._rng.random() < 0.75)

@@ -6,7 +6,7 @@ from functools import partial
 from itertools import chain, permutations
 from math import inf
 
-from actors.checker.faults import FAULTS_S, Draw, Fault
+from actors.checker.faults import FAULTS_S, Action, Draw, Fault
 from actors.checker.nemesis.fault_kinds import Kind
 from actors.checker.nemesis.swarm import SwarmFaults
 from actors.protocols.messages import RecoveryQuery, Replies, SnapshotQuery
@@ -24,6 +24,8 @@ class RandomFaults(SwarmFaults):
         """The links, as sender and receiver, that stay cut after the other faults have ended."""
         self._minority: list[ReplicaId] = []
         """Each of those links has an end at one of these hosts."""
+        self._lasting_faults: list[Action] = []
+        """Other faults of links that the repair does not end."""
 
     def _draw_time(self) -> float:
         return self._rng.uniform(0.0, FAULTS_S)
@@ -101,7 +103,7 @@ class RandomFaults(SwarmFaults):
         """
         host = self._draw_host()
         others = self._others(host)
-        timeout_s = self._system.config.suspect_timeout_ms / 1e3
+        timeout_s = self._timeout_s
         yield self._partition([host], others, when=self._is_sent(Replies))
         yield self._fault(self._silence_clients(10 * timeout_s), None, 3 * timeout_s, 0.0)
         yield self._heal(timeout_s)
@@ -143,6 +145,15 @@ class RandomFaults(SwarmFaults):
             act = partial(self._lasting_cuts.extend, links)
             yield Fault(0.0, f"after the repair, cut the links {words}", act)
 
+    def _for_good(self, fault: Fault) -> Fault:
+        """Return a fault of links that is repeated after the repair."""
+
+        def act() -> None:
+            fault.act()
+            self._lasting_faults.append(fault.act)
+
+        return fault._replace(description=f"{fault.description}, also after the repair", act=act)
+
     def _draw_cuts_of(self, minority: list[ReplicaId]) -> list[tuple[ReplicaId, ReplicaId]]:
         """Draw links to or from a minority. The other hosts stay connected."""
         links = [(one, other) for one in minority for other in self._others(one)]
@@ -165,3 +176,5 @@ class RandomFaults(SwarmFaults):
             return
         for host, other in self._lasting_cuts:
             self._system.cut(host, other, one_way=True)
+        for act in self._lasting_faults:
+            act()

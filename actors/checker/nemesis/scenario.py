@@ -2,6 +2,7 @@
 
 import random
 from collections.abc import Callable, Iterator
+from math import inf
 from typing import Any, NamedTuple
 
 from actors.checker.faults import Fault
@@ -28,8 +29,15 @@ class Scenario(NamedTuple):
     """Whether the service writes one state as different bytes, as a pickled set does."""
     awaits_leader: bool = False
     """Whether a leader must be elected within a few timeouts after the faults."""
-    awaits_catch_up: bool = False
-    """Whether every replica must catch up after the faults, while the load goes on."""
+    keeps_up_periods: int = 0
+    """For how many periods in a row every replica must keep up after the faults (`redundancy`).
+
+    If the faults have paused the clients, it must catch up before they resume.
+    """
+    keeps_up_within_s: float = inf
+    """A deadline for that under load, if it is shorter than the usual one for a recovery."""
+    inspects_snapshots: bool = False
+    """Whether a replica's journal is also inspected after each snapshot that it installs."""
     outlasts_limits: bool = False
     """Whether the faults last until a node without limits would hold too much."""
 

@@ -20,11 +20,6 @@ from actors.protocols.config import Config
 from actors.protocols.node import EffectBuffer
 from actors.protocols.types import Instance, ReplicaId, RestartError, View
 
-COPY_BYTES_NEGLIGIBLE = 64 << 10
-"""A checkpoint may always copy this much: about one batch. So a tiny journal, like the checker's,
-still gets checkpoints while instances are open.
-"""
-
 
 class Record(msgspec.Struct, frozen=True, array_like=True, forbid_unknown_fields=True, gc=False):
     """Base of all records. They are encoded like messages, with their number in `tag`."""
@@ -153,6 +148,7 @@ class DurableState:
         self._out = out
         self._bytes = sum(map(len, records))
         self._bytes_max = config.journal_bytes_max
+        self._copy_bytes_negligible = config.copy_bytes_negligible
         self._postponed_at_bytes = 0
         if records and not self._keeps_epoch:
             raise RestartError(
@@ -210,7 +206,7 @@ class DurableState:
         is due again after another `journal_bytes_max`.
         """
         copied_bytes = sum(len(_encoder.encode(record)) for record in copied)
-        if copied_bytes <= max(self._bytes // 2, COPY_BYTES_NEGLIGIBLE):
+        if copied_bytes <= max(self._bytes // 2, self._copy_bytes_negligible):
             return False
         self._postponed_at_bytes = self._bytes
         return True

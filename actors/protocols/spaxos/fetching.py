@@ -41,9 +41,6 @@ from actors.protocols.types import BatchId, NodeId, RemoteProtocolError, Replica
 
 FETCH = "fetch"
 
-FETCH_BATCHES_MAX = 64
-"""Batches in one query. It bounds the response if they are much larger than the latest one."""
-
 
 class Gap(NamedTuple):
     """The missing batches of an origin."""
@@ -76,6 +73,7 @@ class Fetcher:
         self._held = stability.held[peers.me]
         """By origin, the sequence up to which all batches are here. `stability` updates it."""
         self._out = out
+        self._batches_max = config.fetch_batches_max
         self._response_bytes_max = config.response_bytes_max
         self._frame_bytes_max = config.frame_bytes_max
         self._known: defaultdict[int, int] = defaultdict(int)  # The highest sequence, by origin.
@@ -215,7 +213,7 @@ class Fetcher:
         burst.begin(now, is_repeated=self._queries.is_queried(origin))
         receiver = self._queries.choose_receiver(origin, holders, now)
         batches_fitting = self._response_bytes_max // self._payloads.last_bytes
-        per_query = max(1, min(batches_fitting, FETCH_BATCHES_MAX))
+        per_query = max(1, min(batches_fitting, self._batches_max))
         # If the receiver is not known to store even the first batch, ask it for all of them.
         receiver_holds = held[receiver.number]
         available = min(wanted, receiver_holds) if receiver_holds >= start else wanted
@@ -242,7 +240,7 @@ class Fetcher:
         if origin < 0:
             raise RemoteProtocolError(f"invalid origin {origin}")
         self._stability.ensure_origin(origin)
-        for sequence in message.sequences[:FETCH_BATCHES_MAX]:
+        for sequence in message.sequences[: self._batches_max]:
             requests = self._payloads.find((origin, sequence))
             if requests is None:
                 # A query may come late: its sender has acknowledged the batch meanwhile.

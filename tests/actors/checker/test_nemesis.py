@@ -18,6 +18,7 @@ SEEDS = 20
 ATTACK_SCENARIOS = (
     *("plots", "plots-epoch", "plots-full", "plots-reads", "plots-restarts"),
     *("snapshots", "forgotten", "rivals", "unsynced", "promises", "terms", "transfers"),
+    *("limits", "backlogs", "backlogs-idle", "fetches"),
 )
 OWNER_SCENARIOS = ("skips", "fills", "revokers")
 DELAY_SCENARIOS = ("late-answers", "out-of-sequence")
@@ -176,6 +177,14 @@ def test_skipped_faults_do_not_change_the_generated_faults(scenario: str) -> Non
         )
 
 
+def test_a_fault_may_wait_longer_than_usual() -> None:
+    log = FaultLog()
+    patient = log.fault(0.1, "a", lambda: False, follows=False)._replace(wait_max_s=0.5)
+    FaultScheduler(log.world, [patient]).begin()
+    log.world.run(1.0)
+    assert log.at == [("a", pytest.approx(0.6, abs=0.001))]
+
+
 @pytest.mark.parametrize("scenario", ["detours", "isolated"])
 @pytest.mark.parametrize("is_skipped", [False, True])
 def test_links_stay_cut_only_by_a_listed_fault(scenario: str, *, is_skipped: bool) -> None:
@@ -185,3 +194,17 @@ def test_links_stay_cut_only_by_a_listed_fault(scenario: str, *, is_skipped: boo
         nemesis.faults[-1].act()
     nemesis.cut_lasting_links()
     assert bool(system.world.network.cut) != is_skipped
+
+
+def test_the_handicaps_of_a_lagging_host_outlast_the_repair() -> None:
+    system = System(WorkloadConfig(protocol="spaxos", clients=1))
+    nemesis = FaultGenerator(system, "backlogs", random.Random(1))
+    for fault in nemesis.faults[1:]:
+        if not fault.follows:
+            fault.act()
+    network = system.world.network
+    before = {*network.cut}, {**network.slowed_s}
+    network.heal()
+    nemesis.cut_lasting_links()
+    assert any(before)
+    assert (network.cut, network.slowed_s) == before

@@ -7,11 +7,17 @@ from itertools import accumulate, cycle
 import pytest
 
 from actors.checker import case_run
-from actors.checker.scenarios import SCENARIOS, SCENARIOS_IN_TURN, Case, extra_scenarios, run_case
+from actors.checker.scenarios import (
+    SCENARIOS,
+    SCENARIOS_IN_TURN,
+    Case,
+    extra_scenarios,
+    run_case,
+    set_up,
+)
 from actors.checker.violations import checker_of
 from actors.protocols.execution.client_sessions import ClientSessions
 from actors.protocols.jpaxos.replica import JPaxosReplica
-from actors.protocols.log import durable_state
 from actors.protocols.log.durable_state import DurableState
 from actors.protocols.log.log import Log
 from actors.protocols.mencius.replicated_log import MenciusLog
@@ -40,19 +46,20 @@ def test_every_protocol_passes_its_first_cases(protocol: str) -> None:
 
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos", "raft", "mencius"])
 def test_replicas_that_postpone_checkpoints_pass_all_checks(protocol, monkeypatch):
-    """The checker's requests are too small to postpone any, so no copy counts as negligible."""
-    postpone, decisions = DurableState.postpone_checkpoint, []
+    postpone, decisions = DurableState.postpone_checkpoint, set()
 
     def record(journal, copied):
-        decisions.append(postpone(journal, copied))
-        return decisions[-1]
+        is_postponed = postpone(journal, copied)
+        decisions.add(is_postponed)
+        return is_postponed
 
-    monkeypatch.setattr(durable_state, "COPY_BYTES_NEGLIGIBLE", 0)
     monkeypatch.setattr(DurableState, "postpone_checkpoint", record)
-    for seed in range(SEEDS):
-        case = Case(seed, protocol, 3, "checkpoints")
+    cases = (Case(seed, protocol, 3, "limits") for seed in range(40))
+    for case in (case for case in cases if set_up(case)[0].config.crash_model == "full"):
         assert run_case(case).problems == [], case
-    assert set(decisions) == {True, False}
+        if decisions == {True, False}:
+            break
+    assert decisions == {True, False}
 
 
 @pytest.mark.parametrize("scenario", [scenario for scenario in SCENARIOS if scenario != "all"])

@@ -113,7 +113,7 @@ def test_results_so_far_are_shown_if_a_task_is_lost_repeatedly(
     assert result.exit_code == 1
     assert result.stderr.endswith(f": lost {workers.TRIES} times\n")
     assert "20 cases in " in result.stdout
-    assert "20 of 86 cases, no failure" in result.stdout
+    assert "20 of 88 cases, no failure" in result.stdout
 
 
 def test_mutants_tested_so_far_are_shown_if_a_task_is_lost_repeatedly(
@@ -187,7 +187,7 @@ def test_the_full_range_of_seeds_can_be_checked(
     monkeypatch.setattr(workers, "results_of", lambda *_: iter([CheckResult(20)]))
     seeds = check.parse_seeds(f"0..{case_options.SEED_MAX}")
     assert check.run_seeds(["jpaxos"], [3], seeds, "all", None) == 0
-    assert "20 of 14,933,078,535,860,113,208 cases" in capsys.readouterr().out
+    assert "20 of 15,372,286,728,091,293,008 cases" in capsys.readouterr().out
 
 
 def test_a_surviving_mutant_is_reported(

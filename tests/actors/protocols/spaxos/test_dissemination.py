@@ -13,7 +13,7 @@ from actors.protocols.messages import Message, Probe
 from actors.protocols.node import EffectBuffer, Send, SetTimer
 from actors.protocols.spaxos.batch_ids import SequenceSet
 from actors.protocols.spaxos.dissemination import ACK, Dissemination
-from actors.protocols.spaxos.fetching import FETCH, FETCH_BATCHES_MAX
+from actors.protocols.spaxos.fetching import FETCH
 from actors.protocols.spaxos.messages import BatchAck, BatchPayload, BatchQuery, BatchStatus
 from actors.protocols.spaxos.stability import stable_up_to
 from actors.protocols.types import MAX_RESTARTS, BatchId, NodeId, RemoteProtocolError
@@ -22,6 +22,7 @@ from tests.actors.protocols.manual_network import CLIENT_ACTOR, coordinator, rep
 CLIENTS = 10
 ME = 1
 ANSWER_BYTES = Config().response_bytes_max
+FETCH_BATCHES_MAX = Config().fetch_batches_max
 
 
 class LocalReplica:

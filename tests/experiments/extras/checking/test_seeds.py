@@ -40,10 +40,11 @@ def test_all_scenarios_take_turns() -> None:
 
 def test_a_protocol_runs_only_the_extra_scenarios_that_concern_it() -> None:
     common = {"unsynced", "promises", "checkpoints", "idle", "lasting"}
-    common |= {"lagging", "transfers", "detours", "swarm"}
+    common |= {"lagging", "transfers", "detours", "swarm", "limits"}
     groups = {"groups", "groups-restarts", "balancing", "successor"}
     raft = {"split-votes", "terms", "late-answers"}
-    assert set(extra_scenarios("spaxos")) == common | {"out-of-sequence", "starved"}
+    ids = {"out-of-sequence", "starved", "backlogs", "backlogs-idle", "fetches"}
+    assert set(extra_scenarios("spaxos")) == common | ids
     assert set(extra_scenarios("jpaxos")) == common | groups
     assert set(extra_scenarios("raft")) == common | groups | raft
     assert set(extra_scenarios("mencius")) == common | {"skips", "fills", "revokers"}
