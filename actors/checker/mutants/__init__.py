@@ -14,6 +14,7 @@ from actors.checker.mutants import (
     catching_up,
     dissemination,
     groups,
+    limits,
     mencius,
     raft,
     reads,
@@ -22,7 +23,10 @@ from actors.checker.mutants import (
     votes,
 )
 
-_MODULES = votes, restarts, catching_up, dissemination, reads, relays, raft, mencius, groups
+_MODULES = (
+    *(votes, restarts, catching_up, limits, dissemination),
+    *(reads, relays, raft, mencius, groups),
+)
 
 MUTANTS = tuple(
     value for module in _MODULES for value in vars(module).values() if isinstance(value, Mutant)

@@ -9,7 +9,7 @@ import pytest
 
 import paxoscope
 from actors.checker.mutant import HUNT_S, JPAXOS, Mutant, cases, find_failing_seed
-from actors.checker.mutants import MUTANTS
+from actors.checker.mutants import MUTANTS, limits
 from actors.checker.scenarios import Case, run_case
 from actors.checker.violations import checker_of
 from actors.protocols.log.log import Entry
@@ -148,6 +148,16 @@ def test_the_default_check_finds_a_mutant(name: str, protocol: str) -> None:
         failed = next((case for case in likely if run_case(case).problems), None)
     assert failed is not None
     assert run_case(failed).problems == []
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "mutant",
+    [each for each in MUTANTS if each.faulty.__module__ == limits.__name__],
+    ids=lambda mutant: mutant.name,
+)
+def test_the_default_check_finds_a_bug_at_each_limit(mutant: Mutant) -> None:
+    test_the_default_check_finds_a_mutant(mutant.name, "spaxos")
 
 
 @pytest.mark.sampled(every=12, first=8)
