@@ -76,6 +76,12 @@ def _needed_warmup_s(runs: pd.DataFrame) -> "pd.Series[float]":
     return (_HEADROOM * pd.concat(needs_s, axis=1).max(axis=1)).fillna(0).clip(lower=1)
 
 
+def _needed_cooldown_s(runs: pd.DataFrame) -> "pd.Series[float]":
+    """Return a time in which the last requests of a run without faults get their replies."""
+    needs_s = [1e-3 * runs["latency_ms_p999"], runs["cooldown_s"].clip(lower=0.1)]
+    return 2 * pd.concat(needs_s, axis=1).max(axis=1).where(runs["faults"] == "")
+
+
 _ABOUT_INVALID_RUNS = {
     "invalid-run": Rule(
         condition="The run failed.",
@@ -407,10 +413,7 @@ _ABOUT_THE_LOAD = {
             RUN_LONGER,
             {
                 "duration_s": Target(lambda runs: 2 * runs["duration_s"] * (runs["faults"] != "")),
-                # Without a fault, the last requests of the window only need time for their replies.
-                "cooldown_s": Target(
-                    lambda runs: 2e-3 * runs["latency_ms_p999"] * (runs["faults"] == "")
-                ),
+                "cooldown_s": Target(_needed_cooldown_s),
             },
         ),
         concerns=("latency",),
