@@ -1,6 +1,7 @@
 """Decides which suite runs into which folder. Commands, Python and the dashboard share this."""
 
 import os
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -22,6 +23,7 @@ from experiments.storage import store
 from experiments.storage.notes import update_notes
 from experiments.storage.table_files import ResultsError
 from experiments.suite import Suite
+from experiments.suite.expansion import describe_point
 from experiments.suite.overrides import Overrides
 from experiments.suite.parsing import load_possible
 from experiments.suite.revisions import revision_of
@@ -121,7 +123,7 @@ def _notes(asked: Suite, sweep: PreparedSweep, left_out: Sequence[str]) -> Itera
     yield from (f"left out: {reason}" for reason in left_out)
     yield from (f"{key} {problem}" for key, problem in idle_axes(suite))
     if suite.searches_peaks:
-        yield from dict.fromkeys(note for point in suite.points() for note in _obstacles(point))
+        yield from _notes_on_searches(suite)
     current = replace(suite, revision=asked.revision)
     has_older_search = (
         suite.searches_peaks and suite.rules.checks_peaks < current.rules.checks_peaks
@@ -133,18 +135,31 @@ def _notes(asked: Suite, sweep: PreparedSweep, left_out: Sequence[str]) -> Itera
         )
 
 
+def _notes_on_searches(suite: Suite) -> Iterator[str]:
+    """Yield each obstacle once, and name its first point unless all points have it."""
+    points, affected = list(suite.points()), defaultdict(list)
+    for point in points:
+        for obstacle in _obstacles(point):
+            affected[obstacle].append(point)
+    for obstacle, (first, *others) in affected.items():
+        more = f" and {len(others):,} more" if others else ""
+        where = (
+            suite.name if 1 + len(others) == len(points) else describe_point(suite, first) + more
+        )
+        yield f"{where}: {obstacle}"
+
+
 def _obstacles(point: RunConfig) -> Iterator[str]:
     """Yield why a search will find no peak at a point, or will take long."""
-    case = f"case {point.case}: " if point.case else ""
     if not point.faults and not can_saturate(point):
         yield (
-            f"{case}no modelled resource limits the requests, so there is no peak throughput. The "
+            "no modelled resource limits the requests, so there is no peak throughput. The "
             "search keeps the client count, and its result is a lower bound. For a peak, set a "
             "profile, such as ethernet-100mbit."
         )
     requests = filling_requests(point)
     if requests > _FILLING_FACTOR_MAX * margins.MEASURED_REQUESTS:
         yield (
-            f"{case}each run first needs {round_significant(requests, 2):,.0f} requests to fill "
+            f"each run first needs {round_significant(requests, 2):,.0f} requests to fill "
             "the store, because few of them write. To preload it instead: --set kv_writes=put"
         )

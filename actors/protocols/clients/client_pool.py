@@ -120,11 +120,15 @@ class Load(ABC):
     def loaded_share(self) -> float:
         """How far these clients have loaded the store, from 0 to 1; 1 if there is nothing to load.
 
-        The first requests of some workloads load the store: they insert its initial keys.
+        The first requests of some workloads load the store: they insert its initial keys. An open
+        loop begins after them, so it also needs its first reply: until then, replies have a gap.
         """
-        needed = self._loading
-        answered = np.minimum(self.completed_per_client(), needed)
-        return float(answered.sum() / needed.sum()) if needed.any() else 1.0
+        completed, needed = self.completed_per_client(), self._loading
+        if not needed.any():
+            return 1.0
+        if self._config.arrival_rate_rps:
+            return min(1.0, float(completed.sum() / (needed.sum() + 1)))
+        return float(np.minimum(completed, needed).sum() / needed.sum())
 
     def unsent(self, load_s: float) -> LatencyTable:
         """Return how long the requests that will never be answered had waited at `load_s`."""

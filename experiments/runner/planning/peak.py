@@ -19,7 +19,6 @@ from actors.systems.registry import is_system
 from experiments.metrics.bottlenecks.detection import BATCH_LOSS_SHARE_MAX
 from experiments.model.capacity import (
     LARGE_BATCH_BYTES,
-    can_saturate,
     capacity,
     request_bytes_in_batch,
     usage_per_host,
@@ -48,7 +47,7 @@ def first_guess(sizing: Sizing, point: RunConfig) -> RunConfig:
         config = sizing.change(point, {"clients": margins.SYSTEM_CLIENTS})
         return sizing.fit_to_load(config, margins.SYSTEM_RPS)
     config = _choose_options(sizing, point)
-    if not can_saturate(config):
+    if not sizing.has_peak:
         return _guess_without_limits(sizing, config)
     if sizing.has_real_hosts:
         return _guess_for_real_hosts(sizing, config)

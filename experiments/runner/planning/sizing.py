@@ -22,6 +22,7 @@ from experiments.errors import InputError
 from experiments.model.capacity import (
     LARGE_BATCH_BYTES,
     batch_settings,
+    can_saturate,
     capacity,
     request_bytes_in_batch,
 )
@@ -34,6 +35,7 @@ from experiments.suite.run_config import (
     ENVELOPE_BYTES,
     RunConfig,
     Value,
+    has_peak,
     in_range,
     value_bytes_max,
     window_max,
@@ -59,6 +61,7 @@ class Sizing:
         )
         """Whether a protocol runs on hosts whose limits only its trials can show."""
         self.checks_peaks = method.checks_peaks
+        self.has_peak = can_saturate(point) if method.checks_peaks else has_peak(point)
         self.checks_real_hosts = self.has_real_hosts and method.checks_peaks
         self._capacities: dict[WorkloadConfig, float] = {}
 

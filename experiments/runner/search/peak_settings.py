@@ -23,7 +23,6 @@ from msgspec.structs import replace
 from actors.protocols.traits import Trait
 from actors.systems.registry import is_system
 from experiments.analysis.warnings.fixes import Change
-from experiments.model.capacity import can_saturate
 from experiments.runner.planning import rates
 from experiments.runner.planning.fairness import fair_settings
 from experiments.runner.planning.margins import CORRECTED_LENGTH_FACTOR_MAX, SPEEDUP_MIN
@@ -88,7 +87,7 @@ class PeakSettings:
         # With regions, the number of client actors decides in which regions there are clients.
         if asked.regions and "client_actors" in free:
             free.remove("client_actors")
-        self.has_peak = can_saturate(asked)
+        self.has_peak = Sizing(asked, free, method).has_peak
         if not self.has_peak:  # Any further client would raise the throughput.
             free = [key for key in free if key not in ("clients", "client_actors")]
         self._sizing = Sizing(asked, free, method)

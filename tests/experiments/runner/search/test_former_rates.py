@@ -39,6 +39,15 @@ def test_a_folder_and_its_fetched_copy_show_the_rates_of_the_last_suite(hosts, t
     assert shown_ids(hosts.folder) == curve | extended, "five hosts are an earlier setting"
 
 
+def test_rerunning_one_protocol_keeps_the_rates_that_it_shares_with_another(hosts) -> None:
+    both = hosts.run().runs
+    hosts.run(protocol="spaxos")
+    shared = both[
+        both["arrival_rate_rps"].isin(both.query("protocol == 'jpaxos'")["arrival_rate_rps"])
+    ]
+    assert set(shared["run_id"]) <= shown_ids(hosts.folder)
+
+
 def test_a_repeat_that_corrects_a_peak_replaces_its_rates(hosts) -> None:
     once = hosts.run(protocol="jpaxos").runs
     (warmup_s,) = once.loc[once["peak_role"] == "at", "warmup_s"]

@@ -87,6 +87,13 @@ def test_an_open_loop_measures_no_backlog_of_the_preload(tmp_path) -> None:
     assert run["latency_ms_p50"] < 50
 
 
+def test_the_window_after_a_preload_begins_with_requests_in_flight() -> None:
+    store = {"workload": "ycsb-b", "kv_keys": 100, "backend": "simulation", "network_delay_ms": 200}
+    load = {"arrival_rate_rps": 200, "window": 256, "warmup_s": 0.1, "duration_s": 1}
+    run = row(next(parse({"name": "x", "base": store | load}).points()))
+    assert run["throughput_rps"] == pytest.approx(200, rel=0.2), "a latency is 0.8 of the window"
+
+
 @pytest.mark.long
 def test_the_last_rate_of_the_flagship_is_no_worse_than_with_the_windows_of_its_peak(tmp_path):
     runs = paxoscope.run("gain_and_price", out=tmp_path, protocol="spaxos").runs
