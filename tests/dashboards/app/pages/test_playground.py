@@ -95,7 +95,8 @@ def test_space_pauses_after_a_click_on_a_lesson(site: Site) -> None:
     page.keyboard.press("Space")
     expect(page.get_by_role("button", name="Play")).to_be_visible()
     rest_of_the_play = "first_ms=0"
-    started = [url for url in requested if not url.endswith(rest_of_the_play)]
+    plays = [url for url in requested if "/playground/" in url]  # Each page also polls for sweeps.
+    started = [url for url in plays if not url.endswith(rest_of_the_play)]
     assert started == [], "the lesson does not start again"
 
 

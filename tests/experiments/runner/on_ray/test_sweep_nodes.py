@@ -9,6 +9,7 @@ import pandas as pd
 import pytest
 from msgspec.structs import replace
 
+from actors.cluster import node_survey
 from actors.cluster.layout import Layout
 from actors.cluster.node_locks import NodeLocks
 from experiments.analysis.estimates.points import aggregate_repeats
@@ -27,7 +28,7 @@ from experiments.suite import Suite, expand
 from experiments.suite.run_config import RunConfig
 from experiments.terminal import Terminal
 from tests.support.cloud import Cloud, Group
-from tests.support.fake_backend import FakeBackend, measured
+from tests.support.fake_backend import WORKSTATION, FakeBackend, measured
 
 pytestmark = pytest.mark.system
 
@@ -44,6 +45,7 @@ class Lab(Cloud):
         self.during_runs: list[Callable[[], object]] = []
         monkeypatch.setattr(RayConnection, "__enter__", lambda connection: connection)
         monkeypatch.setattr(RayBackend, "_run_together", self._run_together)
+        monkeypatch.setattr(node_survey, "describe", lambda ids: dict.fromkeys(ids, WORKSTATION))
 
     def sweep(self, suite: Suite = SUITE, *, new_nodes: int = 0) -> list[int]:
         """Add nodes, run the missing runs, and return the node count of each run of the suite."""
