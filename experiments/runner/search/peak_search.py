@@ -116,10 +116,16 @@ class Search:
     def peak_rps(self) -> float:
         """The throughput of the earliest run at the peak, or else of the best trial; maybe nan.
 
-        The best of several short trials is biased upwards. Further repeats do not count, so that
-        adding some changes no rate.
+        The best of several short trials is biased upwards. Further repeats do not count, nor do the
+        longer runs of a precision, so that adding either changes no rate.
         """
-        confirmed = min(self.valid_rows(self.peak), key=itemgetter("started_at"), default=None)
+        if not self.trials:
+            return math.nan
+        first_trial, _ = self.trials[0]
+        imprecise = self._settings.chosen(self.trials, is_precise=False)
+        peaks = self.peak, self._corrected(replace(imprecise, run_length=first_trial.run_length))
+        rows = (row for peak in dict.fromkeys(peaks) for row in self.valid_rows(peak))
+        confirmed = min(rows, key=itemgetter("started_at"), default=None)
         return (confirmed and confirmed["throughput_rps"]) or best_rps(self.trials)
 
     def valid_rows(self, point: RunConfig) -> list[Run]:

@@ -132,13 +132,11 @@ def test_a_sweep_states_the_gain_and_the_price_and_a_rerun_keeps_its_rate(tmp_pa
 
 
 @pytest.mark.long
-def test_repeats_and_a_precision_keep_the_rates(tmp_path: Path) -> None:
+def test_a_further_repeat_keeps_the_rates(tmp_path: Path) -> None:
     once = run(tmp_path, protocol="jpaxos")
     twice = run(tmp_path, protocol="jpaxos", repeats=2)
     assert len(twice.runs) == 2 * len(once.runs)
     assert set(once.runs["run_id"]) < set(twice.runs["run_id"])
-    precise = run(tmp_path, protocol="jpaxos", precision=20, repeats_max=3)
-    assert sorted(precise.points["arrival_rate_rps"]) == sorted(once.points["arrival_rate_rps"])
 
 
 @pytest.mark.long

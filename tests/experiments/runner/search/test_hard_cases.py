@@ -98,7 +98,7 @@ def test_the_window_after_a_preload_begins_with_requests_in_flight() -> None:
 def test_the_last_rate_of_the_flagship_is_no_worse_than_with_the_windows_of_its_peak(tmp_path):
     runs = paxoscope.run("gain_and_price", out=tmp_path, protocol="spaxos").runs
     (peak,) = runs.query("peak_role == 'at'").to_dict("records")
-    last = config_of(runs.nlargest(1, "arrival_rate_rps").iloc[0])
+    last = config_of(runs.nlargest(1, "arrival_rate_rps").to_dict("records")[0])
     windows = {key: peak[key] for key in ("window", "dissemination_window")}
     with_those = row(replace(last, **windows))
     assert not runs["overloaded"].any()

@@ -36,6 +36,15 @@ def test_rates_follow_the_confirmed_peak_and_not_a_lucky_trial(hosts) -> None:
     assert shares == pytest.approx([0.6, 0.8, 0.9], rel=0.02)
 
 
+def test_a_precision_keeps_the_rates_although_its_longer_peak_differs(hosts) -> None:
+    once = hosts.run(protocol="jpaxos")
+    hosts.behave = lambda config: served(
+        config, 1.05 * capacity_rps(config) if config.peak_role == "at" else None
+    )
+    precise = hosts.run(protocol="jpaxos", precision=20, repeats_max=3)
+    assert set(precise.runs["arrival_rate_rps"]) == set(once.runs["arrival_rate_rps"])
+
+
 def test_no_rate_exceeds_the_median_of_a_peak_whose_first_run_was_lucky(hosts) -> None:
     def behave(config):
         is_lucky = config.peak_role == "at" and config.seed == hosts.ran[0].seed
