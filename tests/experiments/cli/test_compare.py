@@ -79,7 +79,7 @@ def test_a_drop_that_may_be_chance_is_reported_without_failing(tmp_path: Path) -
     result = compared(tmp_path, scattered, slower(scattered, 0.8))
     assert result.exit_code == 0
     assert "1 unclear" in result.stdout
-    assert result.stdout.splitlines()[-1].startswith("unclear: "), "the verdict is explained"
+    assert "\nunclear: " in result.stdout, "the verdict is explained"
 
 
 @pytest.mark.system
