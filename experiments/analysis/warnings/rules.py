@@ -421,11 +421,12 @@ _ABOUT_THE_LOAD = {
     ),
     "draining-backlog": Rule(
         condition="A fault-free open loop answered over 3% more than the offered requests, and "
-        "random arrivals do not explain the gap.",
-        finds=lambda runs: rate_gaps(runs) > 0,
+        "random arrivals do not explain the gap. The overload that ends a curve is exempt.",
+        finds=lambda runs: (rate_gaps(runs) > 0) & ~runs["ends_curve"],
         message="Throughput was {answered_share:.0%} of the offered {arrival_rate_rps:,.0f} "
         "requests/s. The window measured a backlog from the warm-up, so the run is in no ratio",
-        manual_fix="Run the suite into a new folder, with a longer warm-up if this recurs.",
+        manual_fix="If an older release preloaded a store, run the suite into a new folder.",
+        fix_recipe=_warm_up_longer(lambda runs: runs["warmup_s"] + runs["duration_s"]),
     ),
     # The next five explain why a latency is not shown, so they apply to all valid runs.
     "small-pool": Rule(

@@ -42,6 +42,17 @@ def test_the_warning_appears_after_two_fixes_have_failed(hosts) -> None:
     assert not hosts.ran
 
 
+def test_a_backlog_from_the_warm_up_is_corrected(hosts) -> None:
+    def behave(config):
+        has_backlog = config.arrival_rate_rps == 20_000 and config.warmup_s < 3
+        return served(config, 22_000 if has_backlog else None)
+
+    hosts.behave = behave
+    results = hosts.run(protocol="jpaxos")
+    assert results.runs.query("arrival_rate_rps == 20_000")["warmup_s"].min() >= 3
+    assert "draining-backlog" not in set(results.warnings["rule"])
+
+
 def test_a_value_of_the_user_stays_and_gets_the_warning(hosts) -> None:
     hosts.behave = retrying(timeout_ms=5000)
     results = hosts.run(**ONE_RATE, client_timeout_ms=2000)
