@@ -121,6 +121,8 @@ def note_unused(suite: "Suite", settings: "Overrides", parallel: int | None = No
         note("peak is ignored, because load = auto always finds the peaks")
     if "reference_rate_rps" in settings and not suite.load:
         note("--set reference_rate_rps is ignored, because the suite has no load = auto")
+    if suite.p99_limit_ms and not suite.load:
+        note("p99_limit_ms is ignored, because the suite has no load = auto")
     if "loads_below_peak" in settings and suite.load:
         note("--set loads_below_peak is ignored, because load = auto measures request rates")
     elif "loads_below_peak" in settings and not suite.peak:

@@ -115,6 +115,8 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """With "auto", find each peak, then measure all protocols at the same request rates."""
     reference_rate_rps: float = 0.0
     """The reference rate of `load = "auto"`, if it is at most half the lowest peak; 0 = choose."""
+    p99_limit_ms: float = 0.0
+    """With `load = "auto"`, compare the highest request rates within this p99; 0 = the peaks."""
     fills_link: bool = False
     """With `load = "auto"`, whether a missing `request_bytes` is sized to fill the nodes' links."""
     p99_ms_max: float = math.inf

@@ -288,6 +288,9 @@ _TOP_LEVEL_KEYS: Mapping[str, _TopLevelKey] = {
     "reference_rate_rps": _TopLevelKey(
         Annotated[float, Meta(ge=0, le=1e8)], "a number from 0 to 100,000,000"
     ),
+    "p99_limit_ms": _TopLevelKey(
+        Annotated[float, Meta(ge=0, le=1e6)], "a number of milliseconds from 0 to 1,000,000"
+    ),
     "fills_link": _TopLevelKey(bool, "true or false"),
     "survey": _TopLevelKey(Survey | None, "left out, because Paxoscope writes it"),
     "revision": _TopLevelKey(Annotated[int, Meta(ge=0, le=REVISION)], f"0 to {REVISION}"),

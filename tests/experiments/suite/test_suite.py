@@ -248,8 +248,8 @@ FILE_ERRORS = {
     "repeat = 3": (
         "repeat: must be one of name, description, subject, measure, percentile, repeats, "
         "precision, repeats_max, peak, "
-        "loads_below_peak, load, reference_rate_rps, fills_link, survey, revision, p99_ms_max, "
-        "base, axes, cases; did you mean repeats?"
+        "loads_below_peak, load, reference_rate_rps, p99_limit_ms, fills_link, survey, revision, "
+        "p99_ms_max, base, axes, cases; did you mean repeats?"
     ),
     "[base]\nrepeats = 2": "repeats: belongs at the top of the file, above [base]",
     "[cases.x]\ndescription = 'x'": "description: belongs at the top of the file, above [base]",
@@ -276,8 +276,8 @@ FILE_ERRORS = {
     "[case.a]\nclients = 5": (
         "case: must be one of name, description, subject, measure, percentile, repeats, precision, "
         "repeats_max, peak, "
-        "loads_below_peak, load, reference_rate_rps, fills_link, survey, revision, p99_ms_max, "
-        "base, axes, cases; did you mean cases?"
+        "loads_below_peak, load, reference_rate_rps, p99_limit_ms, fills_link, survey, revision, "
+        "p99_ms_max, base, axes, cases; did you mean cases?"
     ),
     "[base]\nprotocol = jpaxos": (
         "not valid TOML: Invalid value (at line 2, column 12); text needs quotes"
