@@ -141,6 +141,8 @@ LINKS = (Cause.UPLINK, Cause.DOWNLINK)
 OF_CPU = (Cause.CPU, Cause.EXECUTION)
 WINDOWS = (Cause.WINDOW, Cause.DISSEMINATION_WINDOW)
 DELAYS = (Cause.BATCH_DELAY, Cause.DISSEMINATION_BATCH_DELAY)
+LOAD_CAUSES = (Cause.CLIENTS, Cause.OFFERED_RATE)
+"""With these causes, a higher load would have raised the throughput."""
 
 _CAUSES = {cause.value: cause for cause in Cause}
 _PLACES = {place.value: place for place in Place}
@@ -166,6 +168,8 @@ class Bottleneck(NamedTuple):
     """Whether a replica fell behind while a link was the bottleneck. The `name` omits this."""
     is_pool: bool = False
     """Whether open-loop requests waited for a free client. The `name` omits this, too."""
+    near_limit: str = ""
+    """The `name` of a resource that was nearly saturated, although an offered rate was met."""
 
     @classmethod
     def of(cls, row: RunOrPoint) -> "Bottleneck":
@@ -177,7 +181,10 @@ class Bottleneck(NamedTuple):
             )
         if cause is Cause.LAGGING_FOLLOWER and busiest_resource(row).place is Place.SLOW_HOST:
             return busiest_resource(row)._replace(cause=cause)
-        if cause is Cause.CLIENTS and row.get("busiest_share", 0.0) >= SATURATED_SHARE:
+        is_busy = cause in LOAD_CAUSES and row.get("busiest_share", 0.0) >= SATURATED_SHARE
+        if is_busy and cause is Cause.OFFERED_RATE:
+            return cls(cause, near_limit=row["busiest_resource"])
+        if is_busy:
             return busiest_resource(row)._replace(is_untuned=True)  # More clients fill its batches.
         return cls(cause, is_pool=cause is Cause.CLIENTS and bool(row.get("arrival_rate_rps")))
 

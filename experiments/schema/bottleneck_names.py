@@ -5,19 +5,10 @@ Wherever a run is accepted, so is a point.
 
 from typing import assert_never
 
-from experiments.schema.bottleneck import (
-    SATURATED_SHARE,
-    Bottleneck,
-    Cause,
-    Doubt,
-    Place,
-    busiest_resource,
-)
+from experiments.schema.bottleneck import LOAD_CAUSES, Bottleneck, Cause, Doubt, Place
 from experiments.schema.rows import RunOrPoint, cell
 
 NOT_SATURATED = "none (not saturated)"
-LOAD_CAUSES = Cause.CLIENTS, Cause.OFFERED_RATE
-"""With these causes, the load was too low to saturate anything."""
 
 
 def bottleneck_name(row: RunOrPoint) -> str:
@@ -78,8 +69,8 @@ def _waste(bottleneck: Bottleneck) -> str:
 def _describe_offered_rate(row: RunOrPoint) -> str:
     rate = f"the offered rate of {row['arrival_rate_rps']:,.0f} requests/s"
     # So close to saturation, a short run cannot tell which of the two is the bottleneck.
-    if row.get("busiest_share", 0.0) >= SATURATED_SHARE:
-        return f"{rate} or the nearly saturated {busiest_resource(row).name}"
+    if resource := Bottleneck.of(row).near_limit:
+        return f"{rate} or the nearly saturated {resource}"
     return rate
 
 
@@ -104,6 +95,8 @@ def short_name(bottleneck: Bottleneck) -> str:
     """Return a bottleneck for a narrow table, such as "leader's uplink" or "all downlinks"."""
     if bottleneck.is_untuned:
         return f"{short_name(bottleneck.once_tuned)} ({_waste(bottleneck)})"
+    if bottleneck.near_limit:
+        return f"{short_name(Bottleneck.named(bottleneck.near_limit))} (near limit)"
     if bottleneck.cause in LOAD_CAUSES:
         return "client pool" if bottleneck.is_pool else NOT_SATURATED
     match bottleneck.place:

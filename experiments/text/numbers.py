@@ -18,6 +18,7 @@ from experiments.analysis.comparison_table.marks import most_serious
 from experiments.analysis.estimates.cell import Cell
 from experiments.analysis.estimates.estimate import AT_LEAST, AT_MOST, BOUND_MARKS, Estimate
 from experiments.analysis.estimates.ratio import TIE, TIE_SHARE, Ratio, compare
+from experiments.analysis.estimates.spread import Spread, over_repeats
 from experiments.schema.bottleneck import Bound
 from experiments.schema.measures import MEASURES
 from experiments.schema.rows import RunOrPoint
@@ -205,6 +206,22 @@ def ratio_text(ratio: Ratio | None, mark: str | None = None) -> str:
         return MISSING_VALUE
     number = times_text(ratio.times.value, ratio.times.bound) + TIMES
     return marked(number, most_serious(ratio.marks) if mark is None else mark)
+
+
+def ratio_spread_text(ratio: Ratio) -> str:
+    """Return a ratio's interval over the repeats, or "" if it has none or rounds to one number."""
+    times = over_repeats(ratio)
+    return format_ends(times.low, times.high, times_text, _DASH) if times else ""
+
+
+def spread_text(spread: Spread, measure: str) -> str:
+    """Say what a table's intervals are, given the spread of its main measure."""
+    kinds = {"range": spread.has_ranges, "95% CI": spread.has_confidence_intervals}
+    kind = " or ".join(name for name, is_shown in kinds.items() if is_shown)
+    text = f"Median and {kind} of the repeats."
+    if spread.are_identical:
+        return f"{text} All repeats had the same {measure_name(measure)}."
+    return text
 
 
 def ratio_with_interval(ratio: Ratio) -> str:

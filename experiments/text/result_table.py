@@ -68,6 +68,8 @@ def print_result(console: Terminal, sweep: Sweep) -> None:
         console.print(f"The report has {counted(left_out, 'more measure')}.")
     if texts.further_rows:
         console.print(f"The report has {counted(texts.further_rows, 'more row')}.")
+    if texts.about_repeats:
+        console.print(Text(texts.about_repeats, "dim"), soft_wrap=True)
     remarks = (f"{c.text}: {c.remark}." for row in texts.rows for c in row.cells if c.remark)
     for remark in dict.fromkeys(remarks):
         console.print(Text(remark, "dim"), soft_wrap=True)
@@ -149,15 +151,17 @@ def _fitted(columns: list[_Column], width: int) -> list[_Column]:
 def _ever_narrower(columns: list[_Column]) -> Iterator[list[_Column]]:
     """Yield the columns, and then successively narrower layouts.
 
-    Wrapping is tried before dropping the bottlenecks, and again before dropping further measures.
+    Wrapping is tried before dropping the intervals of ratios, the bottlenecks, or further measures.
     """
-    yield columns
-    for role in _OPTIONAL:
-        columns = [column for column in columns if column.role != role]
+    for kept in (columns, [column for column in columns if column.role != "interval"]):
+        columns = kept
         yield columns
-    columns = [_abbreviated(column) if column.role == "limit" else column for column in columns]
-    yield columns
-    yield _wrapped(columns)
+        for role in _OPTIONAL:
+            columns = [column for column in columns if column.role != role]
+            yield columns
+        columns = [_abbreviated(column) if column.role == "limit" else column for column in columns]
+        yield columns
+        yield _wrapped(columns)
     ratios = [column for column in columns if column.role == "ratio" and column.group]
     if len(ratios) > 2:  # The gain and the price matter more than the trend along the subject.
         columns = [column for column in columns if column is not ratios[1]]
@@ -237,13 +241,17 @@ def _columns(texts: TextTable) -> Iterator[_Column]:
         heading = "\n".join(filter(None, [column.heading.text, column.heading.note]))
         if column.role == "ratio":
             heading = heading.replace(" ", "\n", 1)  # Keeps the baseline on one line if it fits.
-        has_notes = column.role != "limit"  # With notes, the bottleneck column would rarely fit.
+        # With notes, the bottleneck column would rarely fit. A ratio's are an optional column.
+        has_notes = column.role not in ("limit", "ratio")
         own = [row.cells[index] for row in texts.rows]
         notes = [f" ({each.note})" if has_notes and each.note else "" for each in own]
         cells = [Text.assemble(c.text, (note, "dim")) for c, note in zip(own, notes, strict=True)]
         if column.marks and any(notes):
             _align_numbers(cells, [each.text for each in own])
         yield _Column(column.role, heading, cells, column.group)
+        if column.role == "ratio" and any(each.note for each in own):
+            intervals = [Text(each.note and f"({each.note})", "dim") for each in own]
+            yield _Column("interval", "", intervals, column.group)
         if column.role == "main":
             yield _Column("bar", "", [_bar(row) for row in texts.rows], column.group)
 

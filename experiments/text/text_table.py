@@ -1,7 +1,8 @@
 """The comparison table as texts: its columns, its rows with their bars, and its footnotes.
 
 Pages and the terminal only arrange these texts. A row with several loads has its throughput at one
-and its latency at another, so its columns form two *groups*, each headed by its load.
+and its latency at another, so its columns form two *groups*, each headed by its load. The
+rows that it unfolds to belong to neither group, so each begins with its own load.
 """
 
 import math
@@ -15,10 +16,11 @@ import pandas as pd
 from experiments.analysis.comparison_table.marks import ColumnMarks, Marking
 from experiments.analysis.comparison_table.table import REGION, ComparisonTable, Row, is_latency
 from experiments.analysis.estimates.guarantees import Loss, guarantees
+from experiments.analysis.estimates.spread import Spread
 from experiments.analysis.sweep import Sweep
 from experiments.metrics.bottlenecks.detection import better_options
-from experiments.schema.bottleneck import Bound, CauseKind, busiest_resource, is_peak
-from experiments.schema.bottleneck_names import LOAD_CAUSES, short_name
+from experiments.schema.bottleneck import LOAD_CAUSES, Bound, CauseKind, busiest_resource, is_peak
+from experiments.schema.bottleneck_names import short_name
 from experiments.schema.measures import DOWNTIME, DOWNTIME_PARTS, MEASURES, MEDIAN, THROUGHPUT
 from experiments.schema.peak_roles import BEST, RATE
 from experiments.schema.rows import Point
@@ -51,6 +53,8 @@ class Text(NamedTuple):
     """Whether it is a ratio whose direction is known."""
     remark: str = ""
     """A caveat about a protocol. Unlike the note, it does not identify the row."""
+    point: Point | None = None
+    """The point that a cell describes, unless it describes its whole row."""
 
 
 class Column(NamedTuple):
@@ -79,6 +83,8 @@ class TextRow(NamedTuple):
     loads: Sequence["TextRow"]
     point: Point
     """The point behind its main measure."""
+    key: str
+    """Identifies the row while a search replaces its points."""
 
 
 class TextTable(NamedTuple):
@@ -92,6 +98,8 @@ class TextTable(NamedTuple):
     """The footnotes that appear only when a row is unfolded."""
     caveats: Sequence[Caveat]
     """The caveats in the `footnotes`, and in the tags above the table."""
+    about_repeats: str
+    """What the intervals are, if the runs were repeated."""
 
     @property
     def groups(self) -> list[tuple[str, Sequence[Column]]]:
@@ -128,20 +136,26 @@ def text_table_of(
     longest = max(filter(math.isfinite, values), default=0.0)
 
     def text_row(row: Row, above: Row | None, *, is_load: bool = False) -> TextRow:
-        repeated = _repeated_columns(table.keys, row, above) + is_load
-        cells = [Text()] * repeated + [column.write(row) for column in columns[repeated:]]
+        repeated = _repeated_columns(table.keys, row, above)
+        cells = [Text()] * repeated
+        for column in columns[repeated:]:
+            cells.append(_unfolded_cell(column, row) if is_load else column.write(row))
         main_cell = row.cell(measure)
         main = main_cell.estimate
         share = main.value / longest if main.value > 0 else 0.0
         loads = [text_row(each, row, is_load=True) for each in row.loads]
         begins_group = above is None or repeated < len(table.keys)
-        return TextRow(cells, row.protocol, share, main.bound, begins_group, loads, main_cell.point)
+        key = " ".join(map(str, (*row.contender, *row.settings.values())))
+        return TextRow(
+            cells, row.protocol, share, main.bound, begins_group, loads, main_cell.point, key
+        )
 
     marks = [column.marks for column in columns if column.marks]
     marked = [*marked_caveats(sweep, table, rows, marks), *queueing_caveats(table)]
     loads = [each for row in rows for each in row.loads]
     of_loads = marked_caveats(sweep, table, loads, marks, stated=marked)
     texts = [text_row(row, above) for row, above in zip(rows, [None, *rows], strict=False)]
+    spread = Spread.of([row.cell(measure) for row in rows])
     return TextTable(
         columns,
         texts,
@@ -149,7 +163,15 @@ def text_table_of(
         footnotes=footnotes(marked),
         footnotes_of_loads=footnotes(of_loads),
         caveats=[*sweep_caveats(sweep, table), *marked],
+        about_repeats=numbers.spread_text(spread, measure) if spread else "",
     )
+
+
+def _unfolded_cell(column: Column, row: Row) -> Text:
+    """Return a cell of an unfolded row, whose load takes the place of its protocol."""
+    if column.role == "protocol":
+        return Text(f"at {load_phrase(row.highest)}")
+    return Text() if column.role == "load" else column.write(row)
 
 
 def _repeated_columns(keys: Sequence[str], row: Row, above: Row | None) -> int:
@@ -199,7 +221,7 @@ class _Columns:
             yield self._measure(THROUGHPUT)
         if self._has_loads and self._is_main_at_reference:
             yield from self._ratios(THROUGHPUT)
-        has_own_loads = table.is_folded and len({self._load(row) for row in rows}) > 1
+        has_own_loads = table.is_folded and len({self._load(row).text for row in rows}) > 1
         if self._has_loads or has_own_loads or any(row.highest["tuned"] for row in rows):
             yield Column(Text("Load"), "load", self._load)
         if main != DOWNTIME and any(row.bottleneck.cause for row in rows):
@@ -215,10 +237,13 @@ class _Columns:
                 yield from self._ratios(MEDIAN)
 
     def _ratios(self, measure: str) -> Iterator[Column]:
+        """Yield a measure's ratios. Only the first has intervals, to keep the table narrow."""
+        is_first = True
         for base, ratio_of in self._names.ratios(self._rows, measure):
             ratios = (ratio_of(each) for row in self._rows for each in (row, *row.loads))
             if any(ratio and ratio.has_number for ratio in ratios):
-                yield self._ratio(base, ratio_of, measure)
+                yield self._ratio(base, ratio_of, measure, has_intervals=is_first)
+                is_first = False
 
     def _setting(self, key: str) -> Column:
         def write(row: Row) -> Text:
@@ -237,7 +262,7 @@ class _Columns:
         return Text(name, "; ".join(filter(None, notes)), remark="; ".join(filter(None, remarks)))
 
     def _load(self, row: Row) -> Text:
-        return Text(load_phrase(row.highest))
+        return Text(load_phrase(row.highest), point=row.highest)
 
     def _measure(self, measure: str, role: Role = "number") -> Column:
         name, unit = numbers.measure_heading(measure), MEASURES[measure].unit
@@ -261,6 +286,7 @@ class _Columns:
             return Text(
                 numbers.cell_text(cell, self._marks_at(row, marks).mark(cell)),
                 ", ".join(filter(None, notes)),
+                point=cell.point,
             )
 
         heading = Text(numbers.marked_heading(name, marks.heading), unit)
@@ -270,14 +296,16 @@ class _Columns:
         """Return a column's marks for a row. A heading's marks do not cover unfolded loads."""
         return marks if row in self._rows else marks._replace(shared=())
 
-    def _ratio(self, base: str, ratio_of: RatioOf, measure: str) -> Column:
+    def _ratio(self, base: str, ratio_of: RatioOf, measure: str, *, has_intervals: bool) -> Column:
         marks = self._marking.of_ratios(ratio_of, measure)
 
         def write(row: Row) -> Text:
             ratio = ratio_of(row)
-            is_clear = ratio is not None and ratio.verdict.is_clear
             return Text(
-                numbers.ratio_text(ratio, self._marks_at(row, marks).mark(ratio)), is_clear=is_clear
+                numbers.ratio_text(ratio, self._marks_at(row, marks).mark(ratio)),
+                numbers.ratio_spread_text(ratio) if ratio and has_intervals else "",
+                is_clear=ratio is not None and ratio.verdict.is_clear,
+                point=row.cell(measure).point,
             )
 
         heading = Text(numbers.marked_heading(f"vs. {base}", marks.heading))
@@ -305,9 +333,11 @@ def _grouped(groups: Mapping[str, Sequence[Column]]) -> Iterator[Column]:
 def _bottleneck(row: Row) -> Text:
     """Return a row's bottleneck and, unless that is a resource, the highest utilization."""
     cause, share = row.bottleneck.cause, row.highest["busiest_share"]
-    busiest = f"{short_name(busiest_resource(row.highest))} at {share:.0%}" if share > 0 else ""
-    if cause in LOAD_CAUSES:
-        return Text(short_name(row.bottleneck), busiest)
-    is_setting = cause.kind is CauseKind.SETTING and cause in KINDS
+    is_setting = cause.kind is CauseKind.SETTING and cause in KINDS and cause not in LOAD_CAUSES
     name = setting_names.setting_noun(cause) if is_setting else short_name(row.bottleneck)
-    return Text(name, "" if cause.kind is CauseKind.RESOURCE else busiest)
+    note = ""
+    if row.bottleneck.near_limit:
+        note = f"{min(share, 1):.0%}"
+    elif share > 0 and cause.kind is not CauseKind.RESOURCE:
+        note = f"{short_name(busiest_resource(row.highest))} at {share:.0%}"
+    return Text(name, note, point=row.highest)

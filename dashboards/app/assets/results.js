@@ -40,13 +40,14 @@
         clientside.set_props("point-query", { data: location.search });
     }
 
+    // A row may span several loads, so a cell opens its own point.
     // Enter and Space on a row's button arrive here, too.
     addEventListener("click", ({ target }) => {
         const button = target.closest?.(".comparison tr")?.querySelector("[data-point]");
         const isSelectingText = target !== button && !getSelection().isCollapsed;
         if (button && !target.closest("summary") && !isSelectingText) {
             button.focus({ preventScroll: true }); // The panel returns the focus when it closes.
-            openPoint(button.dataset.point);
+            openPoint(target.closest("[data-opens]")?.dataset.opens ?? button.dataset.point);
         }
     });
 

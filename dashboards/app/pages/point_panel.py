@@ -40,6 +40,7 @@ from experiments.schema import (
     runs_in,
     short_name,
 )
+from experiments.schema.bottleneck import is_queueing
 from experiments.suite import PERCENTILE_COLUMNS
 from experiments.text import format_three_digits, measure_heading
 from experiments.text.windows import window_sizes, windows
@@ -138,6 +139,8 @@ def _tiles(point: Point, percentile: str) -> Iterator[Any]:
 def _facts(point: Point) -> Iterator[tuple[str, Any]]:
     if point["limited_by"]:
         yield "Bottleneck", short_name(Bottleneck.of(point))
+    if is_queueing(point):
+        yield "Latency", "includes queueing at the bottleneck, unlike at a light load"
     if math.isfinite(point["capacity_rps"]):
         capacity = format_three_digits(point["capacity_rps"])
         yield "Computed capacity", f"{capacity} requests/s ({point['bottleneck']})"

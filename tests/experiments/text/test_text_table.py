@@ -10,8 +10,16 @@ from experiments.analysis.estimates.cell import WARNED
 from experiments.analysis.estimates.estimate import AT_LEAST, AT_MOST
 from experiments.analysis.estimates.ratio import INCONCLUSIVE, TIE
 from tests.support.facts import numbers
-from tests.support.results.table_texts import texts_of
-from tests.support.sweeps import below_peak, missed_peaks, speedup_by_hosts, sweep_of, without_noise
+from tests.support.results.table_texts import printed, texts_of
+from tests.support.sweeps import (
+    at_equal_load,
+    below_peak,
+    missed_peaks,
+    speedup_by_hosts,
+    sweep_of,
+    with_price,
+    without_noise,
+)
 
 BY_HOSTS = without_noise(sweep_of(speedup_by_hosts, replicas=[3, 5]))
 
@@ -88,3 +96,45 @@ def test_a_run_until_steady_is_not_named_after_its_unused_duration() -> None:
     runs = sweep_of(protocol=["raft"], duration_s=[5.0, 40.0])
     texts = texts_of(runs.assign(run_length=["until_steady", "fixed"]))
     assert [numbers(row.cells[0].text) for row in texts.rows] == [[], ["40"]]
+
+
+def test_each_cell_knows_its_point_and_an_unfolded_row_begins_with_its_load() -> None:
+    texts = texts_of(at_equal_load(sweep_of(speedup_by_hosts), with_price))
+    row = texts.rows[1]
+    for column, cell in zip(texts.columns[1:], row.cells[1:], strict=True):
+        assert [f"{cell.point['arrival_rate_rps']:g}"] == (numbers(column.group) or ["0"])
+    assert [numbers(each.cells[0].text) for each in row.loads[:-1]] == [["100"], ["250"], ["500"]]
+
+
+def test_a_busy_resource_is_named_even_if_the_offered_rate_was_met() -> None:
+    runs = sweep_of(arrival_rate_rps=[1000.0]).assign(limited_by="offered rate")
+    texts = texts_of(runs.assign(busiest_resource="disk of the leader", busiest_share=[0.99, 0.5]))
+    at = [column.role for column in texts.columns].index("limit")
+    cells = [row.cells[at] for row in texts.rows]
+    assert ["disk" in each.text for each in cells] == [True, False]
+    assert [numbers(each.note) for each in cells] == [["99%"], ["50%"]]
+
+
+def repeated(*prices: float) -> pd.DataFrame:
+    """Return a repeat of the same peaks for each ratio of the median latencies."""
+    peaks = sweep_of(speedup_by_hosts, repeat=range(len(prices)))
+    return at_equal_load(
+        peaks,
+        lambda protocol, repeat, **_: {100: 10.0 * (prices[repeat] if protocol == "spaxos" else 1)},
+    )
+
+
+def test_a_ratio_has_the_range_of_its_repeats_also_in_a_narrow_terminal() -> None:
+    runs = repeated(1.31, 1.25, 1.36)
+    notes = [numbers(cell.note) for cell in texts_of(runs).rows[1].cells if cell.note]
+    assert notes == [["1.25", "1.36"]]
+    assert {"1.25", "1.36"} <= set(numbers(printed(runs, 80)))
+
+
+def test_the_table_says_what_its_intervals_are_and_whether_the_repeats_agree() -> None:
+    runs = repeated(1.3, 1.4)
+    assert "same throughput" in texts_of(runs).about_repeats
+    unequal = runs.assign(throughput_rps=runs["throughput_rps"] + runs["repeat"])
+    assert "same" not in texts_of(unequal).about_repeats
+    assert numbers(texts_of(repeated(*[1.3] * 9)).about_repeats) == ["95%"]
+    assert not texts_of(repeated(1.3)).about_repeats

@@ -4,7 +4,7 @@ import re
 from pathlib import Path
 
 import pytest
-from playwright.sync_api import expect
+from playwright.sync_api import Browser, expect
 
 from dashboards.app.pages import point_panel
 from dashboards.app.pages.result_choices import Choices
@@ -12,9 +12,12 @@ from dashboards.app.pages.run import run_link
 from dashboards.app.result_index import ResultIndex
 from dashboards.figures.selection.choices import CARDS
 from experiments.analysis.warnings.result_checks import group_by_rule
-from tests.dashboards.app.browsing import Site, click_a_point
+from experiments.suite import Suite
+from tests.dashboards.app.browsing import Site, click_a_point, open_site
 from tests.support.figure_faults import figure_faults
 from tests.support.page_content import drawn_by_code, graphs, links, texts, traces
+from tests.support.results.folders import write_results
+from tests.support.sweeps import at_equal_load, speedup_by_hosts, sweep_of, with_price
 
 HAS_POINT = re.compile("point=")
 PANEL_FIGURES = 3
@@ -32,6 +35,21 @@ def test_the_keyboard_opens_and_closes_the_panel_and_its_link_restores_it(site: 
     expect(button).to_be_focused()
     page.goto(address)
     expect(panel.locator(".js-plotly-plot")).to_have_count(PANEL_FIGURES)
+
+
+def test_a_number_opens_the_point_at_which_it_was_measured(
+    browser: Browser, tmp_path: Path
+) -> None:
+    runs = at_equal_load(sweep_of(speedup_by_hosts), with_price)
+    write_results(tmp_path / "one", runs, Suite(name="synthetic"))
+    with open_site(browser, tmp_path) as site:
+        page = site.open("/", folder="one")
+        panel = page.get_by_role("dialog")
+        for number in ("15.0", "600"):  # The median at the reference rate, and the peak.
+            page.get_by_role("cell", name=number).click()
+            expect(panel.locator(".tiles")).to_contain_text(number)
+            page.keyboard.press("Escape")
+            expect(panel).to_be_hidden()
 
 
 @pytest.mark.long
