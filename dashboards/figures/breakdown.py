@@ -14,7 +14,7 @@ import plotly.graph_objects as go
 
 from dashboards.figures.drawing.curves import Curve, split_into_curves
 from dashboards.figures.drawing.grid import Json, Subplot, draw_grid, height_for_bars, wrapped
-from dashboards.figures.drawing.highest_load import load_notes, with_drawn_runs
+from dashboards.figures.drawing.highest_load import with_drawn_runs, with_loads_in_labels
 from dashboards.figures.drawing.horizontal_bars import (
     end_labels,
     length_axis,
@@ -114,7 +114,7 @@ def latency_breakdown(
     runs = runs[runs["run_id"].isin(phases["run_id"])]
     if runs.empty:
         raise InputError("figure 'latency_breakdown': these runs have no breakdown")
-    layout = _place(runs, view)
+    layout = with_loads_in_labels(_place(runs, view))
     phases = phases[phases["run_id"].isin(layout.points["run_id"])]
     splits = _splits(layout, phases[phases["subset"] == ALL], by_host=by_host)
     bars = [
@@ -124,9 +124,10 @@ def latency_breakdown(
     subplots = _subplots(layout.panels, bars, _AXIS_TITLES[requests])
     figure = draw_grid(
         latency_breakdown.title,
-        layout,
+        replace(layout, tuning=""),
         subplots,
-        notes=[*load_notes(layout), *_notes(layout.points, phases)],
+        marks=_remarks(layout, phases),
+        prints_scales=False,
         panel_height=height_for_bars(subplots, _BAR_PIXELS),
         barmode="stack",
         uniformtext={"mode": "hide", "minsize": 10},
@@ -232,7 +233,11 @@ def _bars(curve: Curve, phases: pd.DataFrame, requests: str, split: Split) -> It
         yield _Bar(curve, label, mean_phases(served).fillna(0.0), int(served["samples"].sum()))
 
 
-def _notes(runs: pd.DataFrame, phases: pd.DataFrame) -> Iterator[str]:
+def _remarks(layout: Layout, phases: pd.DataFrame) -> Iterator[str]:
+    """Yield the sentences that the figure's help and its caption add."""
+    runs = layout.points
+    if layout.tuning:
+        yield f"The bars show runs {layout.tuning}."
     for clients, own in runs[runs["clients"] < runs["replicas"]].groupby("clients"):
         if phases.loc[phases["run_id"].isin(own["run_id"]), "leads"].all():
             load = setting_phrase("clients", clients)

@@ -86,19 +86,23 @@ def draw_grid(
     notes: Iterable[str] = (),
     marks: Iterable[str] = (),
     panel_height: int = 0,
+    prints_scales: bool = True,
     **options: Any,
 ) -> go.Figure:
     """Return a figure of subplots, which are given row by row.
 
     `legend` has traces that only add entries to the legend. `notes` are printed after the values of
-    the layout. `options` are further attributes of Plotly's layout.
+    the layout. Without `prints_scales`, the note on unequal scales joins the `marks`. `options` are
+    further attributes of Plotly's layout.
     """
     rows = subplots[-1].row + 1
     columns = max(subplot.column for subplot in subplots) + 1
     headings = [_heading(subplot.labels, _LINE_LENGTH // columns) for subplot in subplots]
     heading_height = _LINE * max(map(len, headings))
     axes = _axes(subplots)
-    lines = [line for line in (layout.note, *notes, _scales_note(subplots)) if line]
+    lines, marks = [line for line in (layout.note, *notes) if line], list(marks)
+    if scales := _scales_note(subplots):
+        (lines if prints_scales else marks).append(scales)
     note_lines = [part for line in lines for part in _lines(line, _LINE_LENGTH)]
 
     panel_height = panel_height or _PANEL_HEIGHTS.get(rows, _LOW_PANEL_HEIGHT)

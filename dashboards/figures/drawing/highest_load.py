@@ -11,7 +11,7 @@ import plotly.graph_objects as go
 
 from dashboards.figures.drawing.curves import busiest
 from dashboards.figures.drawing.grid import facts_of
-from dashboards.figures.drawing.layout import Layout, View, place_settings
+from dashboards.figures.drawing.layout import Layout, Panel, View, place_settings
 from experiments.analysis import LOADS
 from experiments.errors import InputError
 from experiments.schema import Point, cell, records_of
@@ -61,13 +61,35 @@ def load_notes(layout: Layout) -> Iterator[str]:
     is_shared = len({*map(_load_phrase, records_of(layout.points))}) == 1
     notes = []
     for panel in layout.panels:
-        loads = {plain_text(curve.name): _load_phrase(curve.records[0]) for curve in panel.curves}
-        for name, load in loads.items():
-            if load in re.split("[,;] ", ", ".join([layout.note, *panel.labels, name])):
-                continue
-            owner = [*panel.labels, *([name] if len({*loads.values()}) > 1 else [])]
+        loads = {_load_phrase(curve.records[0]) for curve in panel.curves}
+        for name, load in _unstated_loads(layout, panel).items():
+            owner = [*panel.labels, *([name] if len(loads) > 1 else [])]
             notes.append(load if is_shared else f"{', '.join(owner)}: {load}.")
     yield from dict.fromkeys(notes)
+
+
+def with_loads_in_labels(layout: Layout) -> Layout:
+    """Add the loads to each panel's labels, unless a printed value, label or name states them."""
+    panels = []
+    for panel in layout.panels:
+        loads = _unstated_loads(layout, panel)
+        if len({_load_phrase(curve.records[0]) for curve in panel.curves}) == 1:
+            label = next(iter(loads.values()), "")
+        else:
+            label = ", ".join(f"{name} at {load}" for name, load in loads.items())
+            label = re.sub(r" (requests/s|clients)(?=, .* \1$)", "", label)  # One unit is enough.
+        panels.append(panel._replace(labels=[*panel.labels, label]) if label else panel)
+    return replace(layout, panels=panels)
+
+
+def _unstated_loads(layout: Layout, panel: Panel) -> dict[str, str]:
+    """Return the load of each curve by its name, unless the figure states it already."""
+    loads = {plain_text(curve.name): _load_phrase(curve.records[0]) for curve in panel.curves}
+    return {
+        name: load
+        for name, load in loads.items()
+        if load not in re.split("[,;] ", ", ".join([layout.note, *panel.labels, name]))
+    }
 
 
 def _load_phrase(run: Point) -> str:

@@ -16,7 +16,9 @@ from experiments.errors import InputError
 from experiments.schema.peak_roles import AT, BELOW
 from experiments.schema.phases import ALL, PHASE_COLUMNS, PHASES, SLOWEST
 from experiments.text.markup import plain_text
+from tests.support.facts import numbers
 from tests.support.results.result_set import legend_of, runs_of
+from tests.support.sweeps import at_equal_load, speedup_by_hosts, sweep_of, with_price
 
 
 def phases_of(runs: pd.DataFrame, ordering_ms: Sequence[float] = (4, 4, 4)) -> pd.DataFrame:
@@ -122,10 +124,18 @@ def test_an_overloaded_point_has_no_numbers() -> None:
     assert list(totals_ms(latency_breakdown(runs, phases_of(runs)))) == ["S-Paxos"]
 
 
-def test_a_note_says_if_the_only_client_uses_the_leaders_host() -> None:
+def test_the_help_says_if_the_only_client_uses_the_leaders_host() -> None:
     runs = runs_of(("spaxos",), clients=(1,), repeats=1)
-    notes = latency_breakdown(runs, phases_of(runs, [4])).layout.meta["notes"]
-    assert any("leader" in note for note in notes)
+    assert "leader" in latency_breakdown.describe(latency_breakdown(runs, phases_of(runs, [4])))
+
+
+def test_the_rates_are_in_the_labels_and_no_note_is_above_the_bars() -> None:
+    runs = at_equal_load(sweep_of(speedup_by_hosts), with_price).assign(clock_error_ms=0.25)
+    figure = latency_breakdown(runs, phases_of(runs))
+    titles = [panel["title"] for panel in figure.layout.meta["panels"]]
+    assert list(map(numbers, titles)) == [["100"], ["250", "500"]]
+    assert not figure.layout.meta["notes"]
+    assert "0.25" in latency_breakdown.describe(figure)
 
 
 def test_an_unknown_subset_is_rejected(runs: pd.DataFrame) -> None:
