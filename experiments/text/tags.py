@@ -17,7 +17,8 @@ from experiments.analysis.variation import executes_on_all_cores
 from experiments.analysis.warnings.fixes import Fix
 from experiments.metrics.bottlenecks.host_resources import OF_THE_MODEL
 from experiments.metrics.host_usage import has_single_leader
-from experiments.schema.peak_roles import as_asked
+from experiments.schema.measures import THROUGHPUT
+from experiments.schema.peak_roles import TRIAL, as_asked
 from experiments.schema.points import CHOSEN
 from experiments.schema.rows import points_in
 from experiments.schema.validity import has_failed, is_on_other_hardware, is_unsafe, is_valid
@@ -34,6 +35,9 @@ _UNDECIDED = "weak-verdict"
 _REGIONS_NAMED_MAX = 5
 _OF_CPU = ("modelled_cores", "cpu_us_per_executed_request")
 """The settings of a modelled CPU that are tags if they differ from the profile."""
+
+_CPU_BOUND_RPS = 10_000
+"""From about this throughput, a real CPU matters: it half fills a core of the profile java17."""
 
 _CORES = {
     CoreKind.QUOTA: "{}-core quota per host",
@@ -70,46 +74,90 @@ class Tag(NamedTuple):
 
 
 def conditions(points: pd.DataFrame) -> list[str]:
-    """Return the main settings that all points share, the most important first."""
-    asked = as_asked(points)
-    first = asked.iloc[0]
+    """Return the main settings that all points share, the most decisive first.
 
-    def is_shared(*keys: str) -> bool:
-        given = (key == "clients" or first[key] != CHOSEN for key in keys)
-        return all(given) and all((asked[key] == first[key]).all() for key in keys)
+    A page may have room for only a few. So the departures from an ordinary setup lead: a reader
+    cannot guess them, and would take their effect for the protocols'.
+    """
+    shared = _SharedSettings(points)
+    texts = [*_departures(shared), *_setup(shared, points)]
+    is_simulated = (points["backend"] == "simulation").all()
+    if is_simulated and not points[list(CPU_COSTS)].any(axis=None):
+        is_decisive = points[THROUGHPUT].max() >= _CPU_BOUND_RPS
+        texts.insert(0 if is_decisive else len(texts), "unlimited CPU")
+    return texts
 
-    def phrase(key: str) -> str:
-        return setting_names.setting_phrase(key, first[key], asked["service"].unique())
 
-    has_workload = first["workload"] != "none"
-    load = "arrival_rate_rps" if first["arrival_rate_rps"] else "clients"
-    is_symmetric = first["egress_mbit_s"] == first["ingress_mbit_s"]
-    keys = "faults", "slow_hosts", "replicas", "workload" if has_workload else "request_bytes"
-    texts = [phrase(key) for key in keys if is_shared(key) and first[key] != ""]
-    if first["regions"] and is_shared("regions"):
-        texts += _regions(points)
-    if is_symmetric and first["egress_mbit_s"] and is_shared("egress_mbit_s", "ingress_mbit_s"):
-        texts += setting_names.value_texts("egress_mbit_s", [first["egress_mbit_s"]]).values()
-    elif not is_symmetric:
-        texts += [phrase(key) for key in ("egress_mbit_s", "ingress_mbit_s") if is_shared(key)]
-    if asked[list(CPU_COSTS)].any(axis=1).all():
-        presets = default_settings(*(first[key] for key in IMPLIED))
-        given = [key for key in _OF_CPU if is_shared(key) and first[key] != presets[key]]
-        texts += [phrase(key) for key in given] or ["modelled CPU"]
+class _SharedSettings:
+    """The settings that the user has given to all of some points."""
+
+    def __init__(self, points: pd.DataFrame) -> None:
+        self.asked = as_asked(points)
+        self.first = self.asked.iloc[0]
+
+    def has(self, *keys: str) -> bool:
+        given = (key == "clients" or self.first[key] != CHOSEN for key in keys)
+        return all(given) and all((self.asked[key] == self.first[key]).all() for key in keys)
+
+    def phrases(self, *keys: str) -> list[str]:
+        """Return a phrase for each of these settings that is shared."""
+        services = self.asked["service"].unique()
+        shared = filter(self.has, keys)
+        return [setting_names.setting_phrase(key, self.first[key], services) for key in shared]
+
+    def if_set(self, *keys: str) -> list[str]:
+        """Return the `phrases` of the settings that are neither 0 nor empty."""
+        return self.phrases(*(key for key in keys if self.first[key]))
+
+    def if_changed(self, *keys: str) -> list[str]:
+        """Return the `phrases` of the settings that differ from their presets."""
+        presets = default_settings(*(self.first[key] for key in IMPLIED))
+        return self.phrases(*(key for key in keys if self.first[key] != presets[key]))
+
+    @property
+    def models_cpu(self) -> bool:
+        return bool(self.asked[list(CPU_COSTS)].any(axis=1).all())
+
+
+def _departures(shared: _SharedSettings) -> Iterator[str]:
+    """Yield what differs from healthy hosts that order writes in memory, with short replies."""
+    asked = shared.asked
+    yield from shared.if_set("faults", "slow_hosts", "hosts_down")
+    yield from shared.if_changed("overhead_bytes_per_reply")
+    if (asked["service"] == "kv").all() and not asked["kv_trace"].any():
+        yield from shared.phrases("kv_get_fraction")
+    if (asked["crash_model"] == "full").all():
+        yield from shared.if_set("disk_sync_ms")
+    if shared.models_cpu:
+        yield from shared.if_changed(*_OF_CPU)
     if (asked["execution_threads"] > 1).any() and asked["cpu_us_per_executed_request"].any():
         is_on_all_cores = executes_on_all_cores(asked)
-        if is_on_all_cores or is_shared("execution_threads"):
-            texts.append("parallel execution" if is_on_all_cores else phrase("execution_threads"))
-    if first["hot_host_fraction"] and is_shared("hot_host_fraction"):
-        texts.append(phrase("hot_host_fraction"))
-    if is_shared(load, "arrival_rate_rps"):
-        texts.append(phrase(load))
-    delays = ["network_delay_ms"] if _does_delay_matter(points) else []
-    disturbances = *delays, "jitter_ms", "loss_fraction"
-    texts += [phrase(key) for key in disturbances if first[key] and is_shared(key)]
-    if first["crash_model"] == "full" and is_shared("crash_model", "disk"):
-        texts.append(phrase("disk") if first["disk"] != "none" else "durable log")
-    return texts
+        yield from (
+            ["parallel execution"] if is_on_all_cores else shared.phrases("execution_threads")
+        )
+    yield from shared.if_set("hot_host_fraction", "loss_fraction")
+
+
+def _setup(shared: _SharedSettings, points: pd.DataFrame) -> Iterator[str]:
+    """Yield the hosts, the requests, the network and the load."""
+    first = shared.first
+    requests = "request_bytes" if first["workload"] == "none" else "workload"
+    yield from shared.phrases("replicas", requests)
+    if first["regions"] and shared.has("regions"):
+        yield from _regions(points)
+    if first["egress_mbit_s"] != first["ingress_mbit_s"]:
+        yield from shared.phrases("egress_mbit_s", "ingress_mbit_s")
+    elif first["egress_mbit_s"] and shared.has("egress_mbit_s", "ingress_mbit_s"):
+        yield from setting_names.value_texts("egress_mbit_s", [first["egress_mbit_s"]]).values()
+    if shared.models_cpu and not shared.if_changed(*_OF_CPU):
+        yield "modelled CPU"
+    if shared.has("arrival_rate_rps"):
+        yield from shared.phrases("arrival_rate_rps" if first["arrival_rate_rps"] else "clients")
+    if _does_delay_matter(points):
+        yield from shared.if_set("network_delay_ms")
+    yield from shared.if_set("jitter_ms")
+    if first["crash_model"] == "full" and shared.has("crash_model", "disk"):
+        yield from shared.phrases("disk") if first["disk"] != "none" else ["durable log"]
 
 
 def _regions(points: pd.DataFrame) -> Iterator[str]:
@@ -180,6 +228,9 @@ def about_runs(sweep: Sweep) -> Iterator[Tag]:
         yield Tag(f"up to {dilation:g}{TIMES} time dilation")
     if sweep.p99_ms_max < math.inf:
         yield Tag(f"best with p99 \N{LESS-THAN OR EQUAL TO} {sweep.p99_ms_max:g} ms")
+    if not sweep.points.empty and (repeats := sweep.points["repeats"]).max() > 1:
+        counts = dict.fromkeys([f"{repeats.min():,}", f"{repeats.max():,}"])
+        yield Tag("\N{EN DASH}".join(counts) + " repeats")
     yield from _outcomes(runs, is_undecided=_UNDECIDED in set(sweep.warnings["rule"]))
     if earlier := len(sweep.all_runs) - len(runs):
         yield Tag(f"{counted(earlier, 'earlier run')} excluded")
@@ -187,7 +238,7 @@ def about_runs(sweep: Sweep) -> Iterator[Tag]:
 
 def _outcomes(runs: pd.DataFrame, *, is_undecided: bool) -> Iterator[Tag]:
     runs = runs[~is_on_other_hardware(runs)]  # A caveat states these.
-    total = counted(len(runs), "run")
+    total = counted(len(runs), "trial" if set(runs["peak_role"]) == {TRIAL} else "run")
     failed, unsafe = int(has_failed(runs).sum()), int(is_unsafe(runs).sum())
     if unsafe:
         yield Tag(f"{unsafe:,} of {total} unsafe", "error")

@@ -155,3 +155,34 @@ def test_cases_that_differ_only_in_a_setting_without_effect_get_a_warning() -> N
     sweep = analysed(lambda case, **_: {"cores_per_host": int(case)}, case=["1", "8"])
     (tag,) = tags.without_effect(sweep.table())
     assert tag.tone == "warning"
+
+
+@pytest.mark.parametrize(
+    ("columns", "fact"),
+    [
+        ({"throughput_rps": 1e6}, "CPU"),
+        ({"overhead_bytes_per_reply": 4000.0}, "4 kB"),
+        ({"service": "kv", "kv_get_fraction": 0.95}, "95%"),
+        ({"crash_model": "full", "disk_sync_ms": 7.0}, "7 ms"),
+    ],
+)
+def test_what_decides_a_result_is_the_first_tag(columns: dict[str, Any], fact: str) -> None:
+    ordinary = without_noise(sweep_of(speedup_by_hosts))
+    assert fact not in tags.conditions(Sweep(ordinary).points)[0]
+    assert fact in tags.conditions(Sweep(ordinary.assign(**columns)).points)[0]
+
+
+@pytest.mark.parametrize(
+    "columns", [{"backend": "ray"}, {"cpu_us_per_message": [0.0, 5.0]}], ids=["real", "modelled"]
+)
+def test_the_cpu_is_unlimited_only_in_simulations_without_costs(columns: dict[str, Any]) -> None:
+    runs = without_noise(sweep_of())
+    assert "unlimited CPU" in tags.conditions(Sweep(runs).points)
+    assert "unlimited CPU" not in tags.conditions(Sweep(runs.assign(**columns)).points)
+
+
+@pytest.mark.parametrize(("runs", "shown"), [(6, ["3"]), (5, ["2", "3"]), (1, [])])
+def test_a_tag_counts_the_repeats(runs: int, shown: list[str]) -> None:
+    sweep = Sweep(without_noise(sweep_of(repeat=range(3))).head(runs))
+    texts = [tag.text for tag in tags.about_runs(sweep) if tag.tone == "plain"]
+    assert numbers(" ".join(texts)) == shown
