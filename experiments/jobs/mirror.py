@@ -67,7 +67,7 @@ class JobMirror:
         if job.status.is_terminal():
             return job
         self._relay_progress(job)
-        if self._progress and (ended := self._progress.ended) != self._ended_at_download:
+        if self._progress and (ended := self._progress.stored) != self._ended_at_download:
             with suppress(ResultsError):  # Another follower may hold the folder. Try again later.
                 self.download(job)
                 self._ended_at_download = ended

@@ -19,13 +19,13 @@ class Forecast(NamedTuple):
 
     run: RunSpec
     runs: int = 1
-    """The number of runs that it stands for, including itself."""
+    """The number of runs that it stands for. Trials do not count."""
     likely_runs: float = 0.0
     """The mean number of further runs. They add to the expected time, but not to the run count."""
     may_grow: bool = False
     """Whether its result may raise the run count."""
     may_be_stored: bool = False
-    """Whether it may turn out to be finished already, which lowers the run count."""
+    """Whether it may turn out to be finished or needless, which lowers the run count."""
 
 
 class Plan(ABC):

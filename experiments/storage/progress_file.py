@@ -93,6 +93,8 @@ class Progress(Struct, frozen=True, kw_only=True):
     """The result folder of the suite that is running, relative to the folder of this file."""
     runs: int
     ended: int
+    uncounted: int = 0
+    """The number of ended trials and corrections, which are in neither `runs` nor `ended`."""
     failed: int
     """The number of ended runs that are not valid."""
     updated_at_s: float
@@ -106,6 +108,11 @@ class Progress(Struct, frozen=True, kw_only=True):
     """The last run with lines, unless that is `run`."""
     waiting_for: str = ""
     """The other sweeps that have the nodes of the next run."""
+
+    @property
+    def stored(self) -> int:
+        """The number of results that the command has written."""
+        return self.ended + self.uncounted
 
     @property
     def title(self) -> str:

@@ -50,7 +50,11 @@ def _given_rates(suite: Suite) -> list[int]:
 
 def count_runs(suite: Suite) -> int:
     """Return a suite's maximum run count, excluding peak search trials."""
-    return without_loads(suite).point_count * count_loads(suite) * suite.runs_per_point
+    curves = without_loads(suite).point_count
+    points = curves * count_loads(suite)
+    if is_whole_curve(suite) and curves > 1 and not any(_given_rates(suite)):
+        points -= len(CURVE_SHARES)  # The slowest protocol has only the shares of its own peak.
+    return points * suite.runs_per_point
 
 
 def count_loads(suite: Suite) -> int:

@@ -178,6 +178,7 @@ class ProgressWriter(SweepObserver):
             sweep_folder=self._state.folder,
             runs=self._state.runs,
             ended=self._state.ended,
+            uncounted=self._state.uncounted,
             failed=self._state.failed,
             updated_at_s=time.time(),
             remaining_s=self._state.remaining_s(),

@@ -15,6 +15,7 @@ from experiments.runner.progress.state import CommandProgress
 from experiments.schema.bottleneck import Bottleneck
 from experiments.schema.bottleneck_names import short_name
 from experiments.schema.measures import DOWNTIME, DOWNTIME_PARTS, DOWNTIMES, has_own_waits
+from experiments.schema.peak_roles import TRIAL
 from experiments.schema.rows import Run, RunOrPoint
 from experiments.schema.validity import is_undecided, is_valid_run
 from experiments.storage import environment
@@ -81,7 +82,10 @@ class ProgressDisplay(SweepObserver):
         """Print the result of `run`."""
         self._update_bar()
         name = describe_run(self._state.plan.suite, run)
-        line = f"[{self._state.ended}/{self._state.runs}] {name}: {_describe_result(row)}"
+        count = f"{self._state.ended}/{self._state.runs}"
+        if not self._state.was_last_counted:
+            count = "trial" if run.config.peak_role == TRIAL else "correction"
+        line = f"[{count}] {name}: {_describe_result(row)}"
         if remark := self._state.plan.remark(run):
             line += f"; {remark}"
         if not is_valid_run(row) or row["outage"]:

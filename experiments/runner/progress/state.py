@@ -1,8 +1,11 @@
 """The progress state of a command, which both the terminal and the dashboard show."""
 
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
+from functools import cached_property
 
 from experiments.runner.plan import Forecast, Plan
+from experiments.runner.progress.run_count import RunCount
 from experiments.runner.progress.time_estimate import SweepProgress
 from experiments.schema.rows import Run
 from experiments.schema.validity import is_valid_run
@@ -15,6 +18,9 @@ class CommandProgress(SweepProgress):
     plan: Plan  # Set by `follow`, which must precede the first run.
     folder = "."
     failed = 0
+    uncounted = 0
+    """The number of trials and corrections that have ended. See `RunCount`."""
+    was_last_counted = True
     _later: Sequence[Forecast] = ()
 
     def follow(self, plan: Plan, later: Iterable[Forecast] = (), folder: str = ".") -> None:
@@ -22,7 +28,7 @@ class CommandProgress(SweepProgress):
         self.plan = plan
         self.folder = folder
         self._later = list(later)
-        self.expect([*plan.forecast(), *self._later])
+        self._read_forecast()
 
     def finished(self, run: RunSpec, row: Run) -> None:
         """Count a run whose result the plan has been told."""
@@ -30,4 +36,19 @@ class CommandProgress(SweepProgress):
         if not is_valid_run(row):
             self.failed += 1
         if not self.plan.is_fixed:  # Rereading a large grid after each run would be quadratic.
-            self.expect([*self.plan.forecast(), *self._later])
+            self._read_forecast()
+
+    @cached_property
+    def _counts(self) -> dict[str, RunCount]:
+        return defaultdict(RunCount)  # By folder.
+
+    def _count(self, run: RunSpec, /) -> None:
+        self.was_last_counted = self._counts[self.folder].add(run, self.plan)
+        if self.was_last_counted:
+            self.ended += 1
+        else:
+            self.uncounted += 1
+
+    def _read_forecast(self) -> None:
+        own = self._counts[self.folder].without_corrections(self.plan.forecast())
+        self.expect([*own, *self._later])

@@ -213,7 +213,7 @@ class SweepProgress(SweepObserver):
         del self.under_way[run.run_id]
         pending = self._pending.pop(run.run_id)
         self._change_totals(pending, -1)
-        self.ended += 1
+        self._count(run)
         # The time of the first run on Ray is not used, since it includes the start of the actors.
         if pending.kind.is_simulated or self._ray.has_started:
             self._pace.add(pending.kind, pending.nominal_s, pending.wasted_s + row["wall_s"])
@@ -233,6 +233,9 @@ class SweepProgress(SweepObserver):
         elif self.may_grow:
             runs += " or more"
         return f"{runs}, about {format_duration(self.remaining_s())}"
+
+    def _count(self, _run: RunSpec, /) -> None:
+        self.ended += 1
 
     def _backend_of(self, kind: RunKind) -> _BackendState:
         return self._simulator if kind.is_simulated else self._ray

@@ -167,11 +167,12 @@ class Search:
     def forecast(self) -> Forecast:
         """Return the next trial, which also stands for later trials and the runs of `points`."""
         assert self.next is not None
-        runs = self._suite.repeats * (1 + self._suite.loads_below_peak)
+        chosen_loads = 1 + self._suite.loads_below_peak if self.has_peak else 1
+        runs = self._suite.repeats * (len(self._loads) or chosen_loads)
+        trials = AFTER_LATER_TRIAL if self.trials else AFTER_FIRST_TRIAL
         if self.next.config.backend != "simulation":  # A simulated trial is also a run of `points`.
-            runs += 1
-        further_trials = AFTER_LATER_TRIAL if self.trials else AFTER_FIRST_TRIAL
-        return Forecast(self.next, runs, further_trials, may_grow=True)
+            trials += 1
+        return Forecast(self.next, runs, trials, may_grow=True, may_be_stored=True)
 
     def runs_after_trials(self) -> list[RunSpec]:
         """Return the runs of `points` that no trial has already executed."""

@@ -84,7 +84,7 @@ def test_a_finished_suite_is_neither_counted_nor_named(tmp_path: Path) -> None:
 @pytest.mark.usefixtures("made")
 def test_a_search_and_the_runs_after_it_are_counted_together(tmp_path: Path) -> None:
     lines = run_all(tmp_path, PEAKS, FIRST)
-    assert lines[0].startswith("both: 5 runs or more, about ")
+    assert lines[0].startswith("both: roughly 5 runs, about ")
     counts = re.findall(r"^\[(\d+)/(\d+)\]", "\n".join(lines), re.MULTILINE)
     assert [int(ended) for ended, _ in counts] == list(range(1, len(counts) + 1))
     assert all(int(ended) < int(runs) for ended, runs in counts[:-1])

@@ -1,0 +1,57 @@
+"""The form, the dry run, the progress and the result count the same runs."""
+
+import io
+import re
+from pathlib import Path
+from typing import Any
+
+import pytest
+from msgspec.structs import replace
+
+import paxoscope
+from dashboards.app.form import size
+from experiments.runner.plan import GridPlan
+from experiments.runner.preparation import prepare_sweep
+from experiments.runner.progress.run_count import RunCount
+from experiments.runner.progress.suite_estimate import forecast_of
+from experiments.runner.progress.time_estimate import still_progress
+from experiments.runner.suite_run import run_suite
+from experiments.schema.peak_roles import AT, BELOW, TRIAL
+from experiments.suite import RunConfig, Suite, run_of
+from experiments.terminal import Terminal
+from tests.support.fake_backend import FakeBackend, use_fake_backends
+
+
+@pytest.mark.system
+@pytest.mark.sampled(every=5)
+@pytest.mark.parametrize("backend", ["simulation", "ray"])
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"load": "auto", "axes": {"replicas": [3, 5]}},
+        {"peak": True, "loads_below_peak": 2, "repeats": 2},
+        {"peak": True, "axes": {"clients": [10, 100]}},
+    ],
+)
+def test_a_search_has_one_run_count_from_the_form_to_the_result(
+    fields: dict[str, Any], backend: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    use_fake_backends(monkeypatch, lambda _: FakeBackend())
+    suite = Suite(name="one", base={"backend": backend, "profile": "ethernet-10mbit"}, **fields)
+    pipe = io.StringIO()
+    run_suite(prepare_sweep(suite, tmp_path), Terminal(file=pipe, width=200))
+    runs = len(paxoscope.load(tmp_path).runs)
+    assert size.count_runs(suite) == still_progress(forecast_of(suite)).runs == runs
+    counts = re.findall(r"^\[(\d+/\d+)\]", pipe.getvalue(), re.MULTILINE)
+    assert counts == [f"{ended + 1}/{runs}" for ended in range(runs)]
+
+
+def test_a_correction_takes_time_but_adds_no_run() -> None:
+    suite, count = Suite(name="one"), RunCount()
+    trial = RunConfig(backend="simulation", tuned="clients warmup_s", peak_role=TRIAL)
+    assert count.add(run_of(suite, trial), GridPlan(suite, []))
+    runs = [run_of(suite, replace(trial, peak_role=role, warmup_s=9.0)) for role in (AT, BELOW)]
+    plan = GridPlan(suite, runs)
+    forecast = count.without_corrections(plan.forecast())
+    assert [(each.runs, each.likely_runs) for each in forecast] == [(0, 1), (1, 0)]
+    assert [count.add(run, plan) for run in runs] == [False, True]
