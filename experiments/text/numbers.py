@@ -220,7 +220,8 @@ def spread_text(spread: Spread, measure: str) -> str:
     kind = " or ".join(name for name, is_shown in kinds.items() if is_shown)
     text = f"Median and {kind} of the repeats."
     if spread.are_identical:
-        return f"{text} All repeats had the same {measure_name(measure)}."
+        where = " at the peak" if spread.are_peaks else ""
+        return f"{text} All had the same {measure_name(measure)}{where}."
     return text
 
 

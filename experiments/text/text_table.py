@@ -170,7 +170,8 @@ def text_table_of(
 def _unfolded_cell(column: Column, row: Row) -> Text:
     """Return a cell of an unfolded row, whose load takes the place of its protocol."""
     if column.role == "protocol":
-        return Text(f"at {load_phrase(row.highest)}")
+        is_at_peak = row.has_rates and not row.highest["arrival_rate_rps"]
+        return Text("at the peak" if is_at_peak else f"at {load_phrase(row.highest)}")
     return Text() if column.role == "load" else column.write(row)
 
 
@@ -301,9 +302,10 @@ class _Columns:
 
         def write(row: Row) -> Text:
             ratio = ratio_of(row)
+            has_interval = has_intervals and row in self._rows
             return Text(
                 numbers.ratio_text(ratio, self._marks_at(row, marks).mark(ratio)),
-                numbers.ratio_spread_text(ratio) if ratio and has_intervals else "",
+                numbers.ratio_spread_text(ratio) if ratio and has_interval else "",
                 is_clear=ratio is not None and ratio.verdict.is_clear,
                 point=row.cell(measure).point,
             )

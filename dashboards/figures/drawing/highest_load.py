@@ -9,13 +9,14 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.figures.drawing.curves import busiest
+from dashboards.figures.drawing.curves import Curve, busiest
 from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.drawing.layout import Layout, Panel, View, place_settings
 from experiments.analysis import LOADS
 from experiments.errors import InputError
 from experiments.schema import Point, cell, records_of
 from experiments.text import plain_text, setting_phrase
+from experiments.text.setting_names import load_phrase
 
 
 def has_points(points: pd.DataFrame) -> bool:
@@ -76,10 +77,17 @@ def with_loads_in_labels(layout: Layout) -> Layout:
         if len({_load_phrase(curve.records[0]) for curve in panel.curves}) == 1:
             label = next(iter(loads.values()), "")
         else:
-            label = ", ".join(f"{name} at {load}" for name, load in loads.items())
-            label = re.sub(r" (requests/s|clients)(?=, .* \1$)", "", label)  # One unit is enough.
+            label = _loads_by_name([c for c in panel.curves if plain_text(c.name) in loads])
         panels.append(panel._replace(labels=[*panel.labels, label]) if label else panel)
     return replace(layout, panels=panels)
+
+
+def _loads_by_name(curves: Sequence[Curve]) -> str:
+    """Return a text such as "JPaxos at 280, S-Paxos at 1,110 requests/s"."""
+    parts = [f"{plain_text(each.name)} at {load_phrase(each.records[0])}" for each in curves]
+    if len({part.split()[-1] for part in parts}) == 1:  # A shared unit is written once.
+        parts[:-1] = [part.rpartition(" ")[0] for part in parts[:-1]]
+    return ", ".join(parts)
 
 
 def _unstated_loads(layout: Layout, panel: Panel) -> dict[str, str]:

@@ -7,6 +7,7 @@
     const AXIS_PX = 52;
     const LINE_PX = 17;
     const LEGEND_LINE_PX = 19;
+    const CENTRED_LENGTH_MAX = 32; // A longer heading would be cut off beside the names of bars.
     const NOTE_LINE = /\S.{0,46}(?=\s|$)|\S+/g;
 
     const keyOf = (axis) => axis.replace(/^[xy]/, "$&axis");
@@ -45,6 +46,11 @@
         const { panels } = layout.meta;
         const annotations = layout.annotations ?? [];
         const headings = annotations.filter((each) => each.xref === "paper" && each.name !== "notes");
+        const addedLines = headings.map((heading) => {
+            heading.x = 0.5;
+            return lines(heading).some((line) => line.length > CENTRED_LENGTH_MAX) ? rewrap(heading) : 0;
+        });
+        layout.margin.t += LINE_PX * (addedLines[0] ?? 0);
         const gapPx = AXIS_PX + LINE_PX * Math.max(0, ...headings.map((each) => lines(each).length));
         const panelPx = panelHeight(wide);
         const innerPx = panels.length * (panelPx + gapPx) - gapPx;
@@ -53,7 +59,7 @@
             place(layout[keyOf(panel.xaxis)], [0, 1], panel.x_title);
             place(layout[keyOf(panel.yaxis)], [Math.max(0, top - panelPx / innerPx), top], panel.y_title);
             if (panel.title) {
-                Object.assign(headings.shift(), { x: 0.5, y: top });
+                headings.shift().y = top;
             }
         });
         const notes = annotations.find((each) => each.name === "notes");
@@ -83,7 +89,7 @@
 
     const lines = (annotation) => annotation.text.split("<br>");
 
-    // Break the notes into short lines at the right edge. Return the number of added lines.
+    // Break notes or a heading into short lines at the right edge. Return the number of added lines.
     function rewrap(notes) {
         const long = lines(notes);
         const short = long.flatMap((line) => line.match(NOTE_LINE));

@@ -9,6 +9,7 @@ from experiments.analysis.estimates.duets import measure_to_compare
 from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.precision import REPEATS_FOR_CONFIDENCE
 from experiments.analysis.estimates.ratio import Ratio
+from experiments.schema.peak_roles import is_searched_peak
 from experiments.schema.rows import Point
 
 
@@ -19,6 +20,7 @@ class Spread(NamedTuple):
     has_confidence_intervals: bool
     are_identical: bool
     """Whether each number was the same in all its repeats."""
+    are_peaks: bool
 
     @classmethod
     def of(cls, cells: Sequence[Cell]) -> Self | None:
@@ -28,7 +30,12 @@ class Spread(NamedTuple):
             return None
         are_ranges = [_has_range(each.point) for each in repeated]
         are_equal = (math.isclose(each.estimate.low, each.estimate.high) for each in repeated)
-        return cls(any(are_ranges), not all(are_ranges), all(are_ranges) and all(are_equal))
+        return cls(
+            has_ranges=any(are_ranges),
+            has_confidence_intervals=not all(are_ranges),
+            are_identical=all(are_ranges) and all(are_equal),
+            are_peaks=all(is_searched_peak(each.point) for each in repeated),
+        )
 
 
 def over_repeats(ratio: Ratio) -> Estimate | None:
