@@ -79,7 +79,7 @@ def findings_of(sweep: Sweep) -> Findings:
     table = sweep.table()
     head = headline_of(sweep, table)
     names = Names(table)
-    main, *_ = first_figures(sweep, table.question)
+    main, *_ = first_figures(sweep, table)
     facts = [_fact(table, names, row) for row in table.rows]
     comparison = largest_speedup(table)
     return Findings(

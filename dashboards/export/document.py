@@ -16,7 +16,7 @@ from dashboards.export.tables import result_table, to_latex, to_markdown
 from dashboards.figures import headline, throughput
 from dashboards.figures.drawing.curves import has_curves_by_clients
 from dashboards.figures.failures import Failure
-from dashboards.figures.selection.choices import FigureChoice, first_figures
+from dashboards.figures.selection.choices import FigureChoice, first_figures, measure_figures
 from dashboards.figures.selection.questions import BY_CLIENTS, of_paper
 from dashboards.figures.style import theme
 from experiments.analysis import Sweep, aggregate_repeats
@@ -91,7 +91,8 @@ def write(folder: Path, out: Path, width_cm: float) -> None:
 def _figures(sweep: Sweep) -> Iterator[tuple[str, go.Figure, str]]:
     """Yield the name of each figure's file, the figure and its caption."""
     question = sweep.table().question
-    first = [each.plot for each in first_figures(sweep, question)]
+    leading = [*first_figures(sweep, sweep.table()), *measure_figures(sweep, question)]
+    first = list(dict.fromkeys(each.plot for each in leading))
     further = of_paper(aggregate_repeats(sweep.runs), sweep.p99_ms_max)
     if question.varied and not has_curves_by_clients(sweep.points):
         further = [plot for plot in further if plot not in BY_CLIENTS]  # They would have no lines.
@@ -111,13 +112,13 @@ def _save_images(
 ) -> dict[str, str]:
     """Write each figure as a PDF, and return its LaTeX environment by name.
 
-    A figure that would be taller than a page spans two columns, if the page has two.
+    A figure that is too tall or too dense for one column spans two columns, if the page has two.
     """
     has_two_columns = 2 * width_cm <= _TEXT_WIDTH_MAX_CM
     floats = {}
     files: dict[float, dict[Path, go.Figure]] = {}
     for name, figure in figure_by_name.items():
-        is_wide = has_two_columns and images.height_problem(images.for_paper(figure, width_cm))
+        is_wide = has_two_columns and images.size_problem(images.for_paper(figure, width_cm))
         floats[name] = "figure*" if is_wide else "figure"
         own_width_cm = 2 * width_cm if is_wide else width_cm
         files.setdefault(own_width_cm, {})[out / f"{name}.pdf"] = figure

@@ -124,8 +124,12 @@ def pixels(printed: go.Figure) -> float:
     return float(printed.layout.width * printed.layout.height * (_PRINT_DPI / _SCREEN_DPI) ** 2)
 
 
-def height_problem(printed: go.Figure) -> str:
-    """Return a message if a `for_paper` figure is taller than a page, or else ""."""
+def size_problem(printed: go.Figure) -> str:
+    """Return a message if a `for_paper` figure is too dense or taller than a page, or else ""."""
+    if any(each.textfont.size < SMALL_TEXT for each in printed.select_traces({"type": "heatmap"})):
+        return (
+            "At this width the numbers in the cells are smaller than 7 pt. Make the figure wider."
+        )
     height_cm = printed.layout.height / _PIXELS_PER_CM
     if height_cm <= _PAGE_HEIGHT_CM:
         return ""

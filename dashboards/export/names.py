@@ -60,6 +60,11 @@ class AxisNames:
             return replace(self, labels=level)
         return replace(self, labels=self._upright, angle=-90)
 
+    def cell_font(self, length: float) -> float:
+        """Return the font size at which a heat map's texts fit into their cells."""
+        space = max(length / len(self.names) - _GAP / 2, _GAP)
+        return SMALL_TEXT if self.cell_width <= space else SMALL_TEXT * space / self.cell_width
+
     @property
     def _upright(self) -> list[str]:
         return self._wrapped(_UPRIGHT_LENGTH)

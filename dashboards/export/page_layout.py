@@ -163,6 +163,8 @@ class _Grid:
         for trace in traces:
             if width < _SMALL_PANEL_WIDTH and trace.type == "scatter":
                 scale_markers(trace, _SMALL_MARKER_SCALE)
+            if trace.type == "heatmap" and isinstance(x, AxisNames):
+                trace.textfont.size = x.cell_font(width)
         if isinstance(x, AxisNames):
             marker_texts.drop_crowded_numbers(traces, width / max(len(x.names), 1))
         elif isinstance(y, Scale) and any(map(marker_texts.has_texts, traces)):

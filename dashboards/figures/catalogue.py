@@ -28,6 +28,7 @@ from dashboards.figures.host_usage import usage_of_hosts
 from dashboards.figures.latency_under_load import latency_under_load
 from dashboards.figures.offloading import has_offloading, has_speedups, relief
 from dashboards.figures.placement import placement, read_shown_run, shown_run
+from dashboards.figures.ratio_maps import gain_map, price_map
 from dashboards.figures.scatter import custom
 from dashboards.figures.style import theme
 from dashboards.figures.time_series.events import has_faults, select_runs
@@ -328,6 +329,8 @@ _ENTRIES = (
     _headline_entry(headline.latency, lambda sweep: [sweep.points_by_region]),
     _headline_entry(headline.longest_wait, lambda sweep: [sweep.points]),
     _headline_entry(headline.request_cost, lambda sweep: [sweep.points], "measure"),
+    _sweep_figure(gain_map, lambda sweep: [sweep.points], options=("subject",)),
+    _sweep_figure(price_map, lambda sweep: [sweep.points], options=("subject",)),
     CatalogueFigure(
         faults_over_time,
         read=_reader_of_runs(_worst_runs, "timeline", "latency", "events"),

@@ -8,11 +8,12 @@ import plotly.graph_objects as go
 from dashboards.figures import headline
 from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.failures import Failure
+from dashboards.figures.ratio_maps import MAPS
 from dashboards.figures.selection.choices import FigureChoice, first_figures
 from dashboards.figures.style import theme
 from dashboards.figures.time_series.side_by_side import faults_over_time
 from dashboards.report.page_style import restyle
-from experiments.analysis import REGION, Question, Sweep
+from experiments.analysis import REGION, ComparisonTable, Sweep
 from experiments.suite import PERCENTILE_COLUMNS
 from experiments.text import figure_text
 
@@ -45,11 +46,11 @@ def percentiles(*shown: str) -> list[str]:
     return [name for name in PERCENTILE_COLUMNS if name in (*PERCENTILES, *shown)]
 
 
-def places(sweep: Sweep, question: Question) -> Sequence[FigureSlot]:
+def places(sweep: Sweep, table: ComparisonTable) -> Sequence[FigureSlot]:
     """Return the figures from left to right. The throughput comes before the latency."""
-    figures = sorted(first_figures(sweep, question), key=lambda f: f.plot is headline.latency)
+    figures = sorted(first_figures(sweep, table), key=lambda f: f.plot is headline.latency)
     wide: list[theme.FigureType[...]] = [faults_over_time]
-    if REGION in sweep.points_by_region or headline.has_whole_curves(sweep.points, question):
+    if REGION in sweep.points_by_region or headline.has_whole_curves(sweep.points, table.question):
         wide.append(headline.latency)
     return [FigureSlot(each, each.plot in wide) for each in figures]
 
@@ -61,7 +62,7 @@ def draw(choice: FigureChoice, sweep: Sweep) -> go.Figure | Failure:
         return figure
     restyle(figure)
     y_title, *others = {panel["y_title"] for panel in facts_of(figure)["panels"]}
-    if not others:
+    if not others and choice.plot not in MAPS:
         unit = figure_text(y_title.rpartition("(")[2].removesuffix(")"))
         figure.layout.title.text += f'  <span style="font-size: 13px">{unit}</span>'
         figure.update_yaxes(title_text="")

@@ -14,7 +14,7 @@ from markupsafe import Markup
 from dashboards.export.tables import latex_with_notes
 from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.failures import Failure
-from dashboards.figures.selection.choices import further_figures
+from dashboards.figures.selection.choices import further_figures, leading_map
 from dashboards.figures.selection.figures import draw as draw  # noqa: PLC0414 # Released programs use it.
 from dashboards.report import cards, first_screen, html
 from dashboards.report.cards import Card
@@ -61,6 +61,7 @@ class _Shown(NamedTuple):
     is_wide: bool
     percentiles: Mapping[str, str]
     """The figure as JSON for each percentile that a reader can choose, if there is a choice."""
+    width_min_px: int
 
 
 class _Section(NamedTuple):
@@ -155,8 +156,10 @@ def _of_sweep(sweep: Sweep) -> dict[str, Any]:
     if sweep.points.empty:
         return without_table(headline_of(sweep, None), [])
     table = sweep.table()
-    first = [_draw_first(place, sweep) for place in first_screen.places(sweep, table.question)]
-    further = [cards.draw(each, sweep) for each in further_figures(sweep, table)]
+    first = [_draw_first(place, sweep) for place in first_screen.places(sweep, table)]
+    ratio_map = leading_map(table)
+    cell = ratio_map.cells_by_gain()[0] if ratio_map else None
+    further = [cards.draw(each, sweep) for each in further_figures(sweep, table, cell)]
     parts = without_table(headline_of(sweep, table), further)
     return parts | {
         "pair": [each for each in first if not isinstance(each, Failure)],
@@ -196,7 +199,8 @@ def _draw_first(place: FigureSlot, sweep: Sweep) -> _Shown | Failure:
             other = first_screen.draw(place.choice.with_options(percentile=name), sweep)
         if not isinstance(other, Failure):
             percentiles[name] = html.figure_json(other)
-    return _Shown(html.figure_markup(figure), place.is_wide, percentiles)
+    width_min_px = facts_of(figure).get("width_min_px", 0)
+    return _Shown(html.figure_markup(figure), place.is_wide, percentiles, width_min_px)
 
 
 def _period(runs: pd.DataFrame) -> str:

@@ -23,10 +23,12 @@ if TYPE_CHECKING:
         with_roles,
     )
     from experiments.analysis.comparison_table.question import Question
+    from experiments.analysis.comparison_table.ratio_map import RatioMap
     from experiments.analysis.comparison_table.table import (
         REGION,
         ComparisonTable,
         Row,
+        Values,
         is_latency,
         load_of,
     )

@@ -653,7 +653,7 @@ def figure(
         images.save({path: drawn}, width_cm)
     print(visible(f"figure: {path}"))
     print(visible(f"caption: {recipe.caption(drawn)}"))
-    if problem := images.height_problem(images.for_paper(drawn, width_cm)):
+    if problem := images.size_problem(images.for_paper(drawn, width_cm)):
         print(f"warning: {problem}")
 
 

@@ -35,6 +35,7 @@ if TYPE_CHECKING:
     from experiments.text.fault_descriptions import describe_faults, name_faults, only_slows
     from experiments.text.fault_names import schedule_names
     from experiments.text.headline import Headline, headline_of
+    from experiments.text.map_texts import MapTexts
     from experiments.text.markup import (
         figure_text,
         latex_text,
@@ -67,6 +68,7 @@ if TYPE_CHECKING:
         measure_text,
         measure_with_unit,
         number_text,
+        ratio_with_interval,
         relative_text,
         safely_rounded,
         with_bound,

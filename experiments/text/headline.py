@@ -5,6 +5,7 @@ from typing import NamedTuple
 
 from actors.notation.formatting import joined
 from experiments.analysis.comparison_table.answer_form import answer
+from experiments.analysis.comparison_table.ratio_map import RatioMap
 from experiments.analysis.comparison_table.table import ComparisonTable
 from experiments.analysis.sweep import Sweep
 from experiments.analysis.sweep_pair import SweepPair
@@ -12,6 +13,7 @@ from experiments.text import tags
 from experiments.text.answer_line import answer_line
 from experiments.text.caveats import sweep_caveats
 from experiments.text.change_phrase import change_phrase
+from experiments.text.map_texts import MapTexts
 from experiments.text.tags import Tag
 
 WORDS_MAX = 35
@@ -44,14 +46,12 @@ def headline_of(sweep: Sweep, table: ComparisonTable | None) -> Headline:
         Tag(each.label, "warning", each.detail, each.fix) for each in sweep_caveats(sweep, table)
     ]
     about_runs += tags.without_effect(table)
-    found = answer(table)
-    line = answer_line(table, found, change_phrase(sweep.runs)) if found else ""
     idle = (
         f"The axis {each.key} has no effect; {each.remedy}"
         for each in table.unaffected
         if each.are_all
     )
-    line = joined(line, *idle)
+    line = joined(_answer_line(sweep, table), *idle)
     conditions = tags.conditions(table.points)
     needed = [title, line, *(tag.text for tag in about_runs)]
     shown = len(conditions)
@@ -69,3 +69,10 @@ def pair_answer(pair: SweepPair) -> str:
 def count_words(text: str) -> int:
     """Count the words in a text, ignoring numbers and symbols."""
     return sum(any(map(str.isalpha, token)) for token in text.split())
+
+
+def _answer_line(sweep: Sweep, table: ComparisonTable) -> str:
+    if (ratio_map := RatioMap.of(table)) and (ranges := ratio_map.answer()):
+        return MapTexts(ratio_map).answer_line(ranges)
+    found = answer(table)
+    return answer_line(table, found, change_phrase(sweep.runs)) if found else ""

@@ -40,6 +40,11 @@ SWEEPS = 25
 _WHO = "|".join(PROTOCOLS)
 _WHAT = "|".join(MEASURES)
 _NUMBER = r"(?:[≥≤≈] )*[+\N{MINUS SIGN}]?[\d,]*\d(?:\.\d+)?(?:\N{MULTIPLICATION SIGN}| m?s)?[?†]*"
+_END = rf"({_NUMBER})(?: \((.*?)\))?"
+_RANGE = (
+    rf"(?:\D*(\d+) .*combinations.?, )?({_WHO}) reaches (?:between )?{_END}(?: and {_END})? "
+    rf"the throughput of ({_WHO}) at \d+ clients"
+)
 
 
 class Reader:
@@ -53,6 +58,9 @@ class Reader:
     def read(self, line: str) -> str:
         """Check a line, and return the name of its form."""
         line = line.replace("\N{NO-BREAK SPACE}", " ").removesuffix(".")
+        if match := re.fullmatch(_RANGE, line):
+            self.range(*match.groups(""))
+            return "range"
         while opening := re.match(r"(?:[Ww]ith|On) ([^,]*), ", line):
             (key,) = (key for key, (_, words) in AXES.items() if re.search(words, opening[1]))
             self.by_load = self.by_load[self.by_load[key] == value_in(opening[1], key)]
@@ -85,6 +93,18 @@ class Reader:
             stated.add(row["vs_protocol_direction"])
         assert "open" not in stated
         assert {*self.curve(who)["vs_protocol_direction"]} & {"better", "worse"} <= stated
+
+    def range(self, cells: str, who: str, *rest: str) -> None:
+        low, low_place, high, high_place, base = rest
+        assert PROTOCOLS[base] == self.baseline
+        rows = self.curve(who).query("vs_protocol_direction != 'open'")
+        assert len(rows) == int(cells or len(self.curve(who)))
+        for text, place, end in ((low, low_place, "idxmin"), (high or low, high_place, "idxmax")):
+            row = rows.loc[rows["vs_protocol"].agg(end)]
+            assert_shows(text, row["vs_protocol"])
+            for phrase in filter(None, place.split(", ")):
+                (key,) = (key for key, (_, words) in AXES.items() if re.search(words, phrase))
+                assert row[key] == value_in(phrase, key)
 
     def lead(self, who: str, what: str, until: str, then: str, since: str) -> None:
         assert MEASURES[what or "throughput"] == self.measure
@@ -227,6 +247,7 @@ def by_window(**rates: list[float]) -> Sweep:
         (analysed(speedup_by_hosts, replicas=[3, 5]), "gain", "4.0", "4.1"),
         (by_window(jpaxos=[2.0, 2.0, 2.0], spaxos=[3.0, 3.0, 1.0]), "lead", "S-Paxos", "JPaxos"),
         (by_window(jpaxos=[2.0, 2.0, 2.0], spaxos=[3.0, 3.0, 1.0]), "lead", "2", "1"),
+        (analysed(speedup_by_hosts, replicas=[3, 5], window=[1, 2]), "range", "3", "5"),
         (by_window(jpaxos=[1.0, 5.0, 5.0]), "enough", "2", "3"),
         (by_window(jpaxos=[1.0, 2.0, 4.0]), "cost", "4.0", "0.25"),
     ],

@@ -12,7 +12,7 @@ from dashboards.app.pages.result_choices import Choices
 from dashboards.app.result_index import ResultIndex
 from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.failures import Failure
-from dashboards.figures.selection.choices import FigureChoice, further_figures
+from dashboards.figures.selection.choices import FigureChoice, further_figures, leading_map
 from dashboards.report import cards
 from dashboards.report.cards import Card
 from experiments.analysis import Sweep
@@ -21,11 +21,14 @@ from experiments.analysis import Sweep
 def below_table(results: ResultIndex, choices: Choices) -> list[Any]:
     """Return the cards of the chosen folder. They follow the first screen's selectors."""
     sweep = results.sweep(*choices.folders)
+    ratio_map = leading_map(choices.table(sweep))
+    cell = choices.selected_cell(ratio_map) if ratio_map else None
     components = []
-    for each in further_figures(sweep, sweep.table()):
+    for each in further_figures(sweep, sweep.table(), cell):
         card = _draw(results, choices.folders, each)
         printed = facts_of(card.figure).get("printed", ()) if isinstance(card, Card) else ()
-        if where := choices.values_among(printed):
+        where = choices.values_among(printed)
+        if where and "where" not in each.options:
             narrowed = _draw(results, choices.folders, each.with_options(where=where))
             card = narrowed if isinstance(narrowed, Card) else card
         components.append(component(card, sweep, choices.switches))

@@ -9,7 +9,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple, Self
 from urllib.parse import parse_qs
 
-from dash import ALL, Dash, Input, Output, State
+from dash import ALL, ClientsideFunction, Dash, Input, Output, State
 
 from dashboards.app import activity
 from dashboards.app.activity import RunningCommand
@@ -17,7 +17,7 @@ from dashboards.app.components import select, switch
 from dashboards.app.result_index import ResultIndex
 from dashboards.report.cards import SWITCHES
 from dashboards.report.first_screen import percentiles
-from experiments.analysis import ComparisonTable, Question, Sweep, SweepPair
+from experiments.analysis import ComparisonTable, Question, RatioMap, Sweep, SweepPair
 from experiments.schema import DOWNTIME, PHASE_COLUMNS
 from experiments.storage.joined_runs import BASELINE_PREFIX
 from experiments.suite import MAIN_MEASURES
@@ -47,6 +47,8 @@ class Choices(NamedTuple):
     """The folder to compare with."""
     awaited_baseline: str = ""
     """The parent that becomes the baseline when the running sweep ends."""
+    cell: str = ""
+    """The `cell_id` of the selected cell of a map."""
 
     @property
     def folders(self) -> list[str]:
@@ -71,6 +73,7 @@ class Choices(NamedTuple):
             },
             point=given.get("point", ""),
             baseline=given.get("baseline", ""),
+            cell=given.get("cell", ""),
         )
 
     @classmethod
@@ -118,12 +121,26 @@ class Choices(NamedTuple):
             if format_value(value) == self.where.get(each["setting"])
         }
 
+    def selected_cell(self, ratio_map: RatioMap) -> Mapping[str, Any]:
+        """Return the chosen cell's settings: by default, the highest gain that matches `where`."""
+
+        def fit(cell: Mapping[str, Any]) -> tuple[bool, int]:
+            matches = sum(format_value(value) == self.where.get(key) for key, value in cell.items())
+            return cell_id(cell) == self.cell, matches
+
+        return max(ratio_map.cells_by_gain(), key=fit)
+
     def table(self, sweep: Sweep) -> ComparisonTable:
         """Return the comparison table of a sweep that has points."""
         usual = sweep.table()
         subject = self.subject if self.subject in usual.question.subjects else ""
         measure = self.measure if self.measure in _measures(sweep, usual.question) else ""
         return sweep.table(subject, measure) if subject or measure else usual
+
+
+def cell_id(settings: Mapping[str, Any]) -> str:
+    """Return what identifies a cell of a map in a link."""
+    return "_".join(map(format_value, settings.values()))
 
 
 def table_selectors(sweep: Sweep, table: ComparisonTable) -> list[Any]:
@@ -151,8 +168,21 @@ def percentile_switch(choices: Choices) -> Any:
     return switch(_id("percentile", shown), "Latency percentile", names, shown)
 
 
+def percentile_selector(choices: Choices) -> Any:
+    """Return the table's dropdown for the percentile, for a page without `percentile_switch`."""
+    names = {name: name for name in percentiles(choices.percentile)}
+    return selector("percentile", "Percentile", names, choices.percentile)
+
+
 def connect(app: Dash) -> None:
-    """Open the page with another link when a control changes."""
+    """Open the page with another link when a control changes, or a map's cell is clicked."""
+    app.clientside_callback(
+        ClientsideFunction("ratioMaps", "selectCell"),
+        Input({"graph": ALL}, "clickData"),
+        State(_id("cell", ALL), "id"),
+        State(_id("cell", ALL), "data"),
+        prevent_initial_call=True,
+    )
     every_control = _id(ALL, ALL)
     # Dash also calls this when the controls appear. It must not load the same page again.
     app.clientside_callback(

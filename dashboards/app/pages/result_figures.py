@@ -8,15 +8,16 @@ from dash import html
 
 from dashboards.app.components import bare_graph, error_alert, figure_help
 from dashboards.app.figure_code import choice_code
-from dashboards.app.pages.result_choices import WHERE, Choices, percentile_switch, selector
+from dashboards.app.pages.result_choices import WHERE, Choices, cell_id, percentile_switch, selector
 from dashboards.app.result_index import ResultIndex
 from dashboards.figures.catalogue import CATALOGUE
 from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.failures import Failure
+from dashboards.figures.ratio_maps import MAPS, with_selection
 from dashboards.report import first_screen
 from dashboards.report.first_screen import FigureSlot
-from experiments.analysis import ComparisonTable
-from experiments.text import format_value, setting_heading, setting_phrases
+from experiments.analysis import ComparisonTable, RatioMap
+from experiments.text import MapTexts, format_value, setting_heading, setting_phrases
 
 
 class Drawn(NamedTuple):
@@ -36,7 +37,8 @@ class Drawn(NamedTuple):
         """The figure's `Printed` settings that have other values to choose from."""
         if isinstance(self.figure, Failure):
             return []
-        return [each for each in facts_of(self.figure)["printed"] if len(each["values"]) > 1]
+        printed = facts_of(self.figure).get("printed", ())
+        return [each for each in printed if len(each["values"]) > 1]
 
 
 def draw_first(results: ResultIndex, table: ComparisonTable, choices: Choices) -> list[Drawn]:
@@ -45,7 +47,7 @@ def draw_first(results: ResultIndex, table: ComparisonTable, choices: Choices) -
     Settings that have panels stay as they are. Values that no point has are ignored.
     """
     figures = []
-    for place in first_screen.places(results.sweep(*choices.folders), table.question):
+    for place in first_screen.places(results.sweep(*choices.folders), table):
         takes_percentile = "percentile" in CATALOGUE[place.name].choices
         options = {"percentile": choices.percentile} if takes_percentile else {}
         drawn = _draw(results, choices.folders, place, options)
@@ -57,8 +59,9 @@ def draw_first(results: ResultIndex, table: ComparisonTable, choices: Choices) -
     return figures
 
 
-def card(figures: Sequence[Drawn], choices: Choices) -> Any:
+def card(figures: Sequence[Drawn], choices: Choices, ratio_map: RatioMap | None) -> Any:
     """Return the card with the figures side by side, and their controls."""
+    cell = choices.selected_cell(ratio_map) if ratio_map else {}
     halves = []
     for each in figures:
         tools = [percentile_switch(choices)] if each.place.has_percentiles else []
@@ -67,10 +70,29 @@ def card(figures: Sequence[Drawn], choices: Choices) -> Any:
         else:
             tools.append(figure_help(each.place.choice.plot, each.figure))
             parts = [html.Div(tools, className="tools")]
-            parts += bare_graph(each.name, each.figure, each.code)
+            if ratio_map and each.place.choice.plot in MAPS:
+                framed = with_selection(each.figure, ratio_map.cells.index(cell))
+                graph = bare_graph(each.name, framed, each.code)
+                style = {"--width-min": f"{facts_of(each.figure)['width_min_px']}px"}
+                parts.append(html.Div(graph, className="ratio-map", style=style))
+            else:
+                parts += bare_graph(each.name, each.figure, each.code)
         halves.append(html.Div(parts))
+    if ratio_map:
+        halves.append(_cell_selector(ratio_map, cell))
     pair = html.Div(halves, className="pair uneven" if figures[-1].place.is_wide else "pair")
     return html.Div([*_selectors(figures), pair], className="card")
+
+
+def _cell_selector(ratio_map: RatioMap, cell: Mapping[str, Any]) -> Any:
+    """Return a dropdown of the cells, and a link to the cards that show the selected one."""
+    texts = MapTexts(ratio_map)
+    names = {cell_id(each): texts.cell(each) for each in ratio_map.cells}
+    parts = [
+        selector("cell", "Selected cell", names, cell_id(cell)),
+        html.A("See its latency breakdown and host load", href="#further-figures"),
+    ]
+    return html.Div(parts, className="choices selected-cell")
 
 
 def _selectors(figures: Iterable[Drawn]) -> list[Any]:

@@ -10,9 +10,11 @@ from dash import html
 from dashboards.app import form_links
 from dashboards.app.components import help_button
 from dashboards.app.pages import point_panel, result_figures
-from dashboards.app.pages.result_choices import Choices, table_selectors
+from dashboards.app.pages.result_choices import Choices, percentile_selector, table_selectors
 from dashboards.app.pages.result_figures import Drawn
 from dashboards.app.result_index import ResultIndex
+from dashboards.figures.ratio_maps import price_map
+from dashboards.figures.selection.choices import leading_map
 from dashboards.figures.style import theme
 from dashboards.report.first_screen import ROWS_MAX
 from dashboards.report.html import render_table
@@ -51,7 +53,8 @@ class Screen:
         """Return the screen, with `actions` beside its title and `remarks` above its figures."""
         parts = [head(headline_of(self._sweep, self.table), actions, self._address_of), *remarks]
         if self.table is not None:
-            parts += [result_figures.card(self.figures, self._chosen), self._table_card()]
+            figures = result_figures.card(self.figures, self._chosen, leading_map(self.table))
+            parts += [figures, self._table_card()]
         return html.Div(parts, className="result")
 
     def unstated(self, warnings: pd.DataFrame) -> pd.DataFrame:
@@ -80,6 +83,8 @@ class Screen:
         assert self.table is not None
         assert self._texts is not None
         selectors = table_selectors(self._sweep, self.table)
+        if any(each.place.choice.plot is price_map for each in self.figures):
+            selectors.append(percentile_selector(self._chosen))
         selectors.append(help_button("the table", *_TABLE_HELP))
         name_of = partial(point_panel.title_of, self._sweep)
         table = render_table(self._texts, self._address_of, name_of)

@@ -16,14 +16,26 @@ from dashboards.figures.failures import Failure, attempt
 from dashboards.figures.host_usage import usage_of_hosts
 from dashboards.figures.latency import latency_by_region, latency_by_throughput
 from dashboards.figures.placement import placement, shown_run
+from dashboards.figures.ratio_maps import gain_map, price_map
 from dashboards.figures.selection.questions import BY_CLIENTS, of_report
 from dashboards.figures.style import theme
 from dashboards.figures.time_series.side_by_side import faults_over_time
-from experiments.analysis import ComparisonTable, Question, Sweep, aggregate_repeats, is_latency
-from experiments.schema import DOWNTIME
+from experiments.analysis import (
+    ComparisonTable,
+    Question,
+    RatioMap,
+    Sweep,
+    aggregate_repeats,
+    is_latency,
+)
+from experiments.schema import CHOSEN, DOWNTIME
+from experiments.suite import AUTO
 
 CARDS = (latency_breakdown, usage_of_hosts)
 """The figures directly below the table, in order."""
+
+_MAP_VALUES_MAX = 12
+"""A setting with more values is easier to read along a line than in a map."""
 
 
 class FigureChoice(NamedTuple):
@@ -46,8 +58,24 @@ class FigureChoice(NamedTuple):
         return entry_of(self.plot).draw_sweep(sweep, view, **options)
 
 
-def first_figures(sweep: Sweep, question: Question) -> list[FigureChoice]:
+def leading_map(table: ComparisonTable) -> RatioMap | None:
+    """Return the table's map, if the first screen shows it."""
+    fits = all(len(table.values(key)) <= _MAP_VALUES_MAX for key in table.keys)
+    return RatioMap.of(table) if fits else None
+
+
+def first_figures(sweep: Sweep, table: ComparisonTable) -> list[FigureChoice]:
     """Return the two first-screen figures, the main measure's first."""
+    main, beside = measure_figures(sweep, table.question)
+    if ratio_map := leading_map(table):
+        main = main._replace(plot=gain_map)
+        if ratio_map.has_price:
+            beside = beside._replace(plot=price_map)
+    return [main, beside]
+
+
+def measure_figures(sweep: Sweep, question: Question) -> list[FigureChoice]:
+    """Return the figure of the main measure's absolute values, and the one that goes beside it."""
     is_usual = question.subject == Question.of(sweep.points).subject
     options = {} if is_usual else {"subject": question.subject}
     throughput = FigureChoice(headline.throughput, options)
@@ -62,8 +90,13 @@ def first_figures(sweep: Sweep, question: Question) -> list[FigureChoice]:
     return [latency, throughput] if is_latency(question.measure) else [throughput, latency]
 
 
-def further_figures(sweep: Sweep, table: ComparisonTable) -> list[FigureChoice]:
-    """Return the figures below the table: the `CARDS` that apply, then the sweep's own figures."""
+def further_figures(
+    sweep: Sweep, table: ComparisonTable, cell: Mapping[str, Any] | None = None
+) -> list[FigureChoice]:
+    """Return the figures below the table: the `CARDS` that apply, then the sweep's own figures.
+
+    With the settings of a map's `cell`, the cards show only that cell.
+    """
     all_points = sweep.points if sweep.p99_ms_max == math.inf else aggregate_repeats(sweep.runs)
     left_out: set[object] = {*CARDS, latency_by_region, latency_by_throughput}
     # Curves by client count add nothing if they are single markers, or all on the first screen.
@@ -71,7 +104,11 @@ def further_figures(sweep: Sweep, table: ComparisonTable) -> list[FigureChoice]:
     if not (has_curves and headline.place(sweep.points, table.question).printed):
         left_out.update(BY_CLIENTS)
     plots = [plot for plot in of_report(all_points, sweep.p99_ms_max) if plot not in left_out]
-    return [*card_figures(sweep), *map(FigureChoice, plots)]
+    cards = list(card_figures(sweep))
+    if cell:
+        where = {key: AUTO if value == CHOSEN else value for key, value in cell.items()}
+        cards = [each.with_options(where=where) if each.plot in CARDS else each for each in cards]
+    return [*cards, *map(FigureChoice, plots)]
 
 
 def card_figures(sweep: Sweep) -> Iterator[FigureChoice]:

@@ -12,6 +12,7 @@ from dashboards.figures.drawing.curves import has_latency
 from dashboards.figures.drawing.view import View
 from dashboards.figures.host_load import host_usage
 from dashboards.figures.latency import latency_by_throughput
+from dashboards.figures.ratio_maps import gain_map
 from dashboards.figures.selection.choices import card_figures, first_figures
 from dashboards.figures.selection.questions import LATENCY_CURVES, of_report
 from dashboards.figures.style import theme
@@ -24,6 +25,8 @@ from experiments.suite import one_of
 BY_NAME_ONLY = (
     "custom",
     "request_cost",
+    "gain_map",
+    "price_map",
     "latency_under_load",
     "run_over_time",
     "latency_distribution",
@@ -47,7 +50,7 @@ def names(folder: Path, runs: pd.DataFrame | None = None) -> list[str]:
     plots = []
     if len(sweep.points):
         table = sweep.table()
-        plots = [each.plot for each in first_figures(sweep, table.question)]
+        plots = [each.plot for each in first_figures(sweep, table)]
         plots += [headline.throughput, headline.latency]
         plots += [host_usage] if largest_speedup(table) else []
     plots += of_report(points, sweep.p99_ms_max)
@@ -73,8 +76,10 @@ def figure(
     """
     if runs is None:
         runs = read_runs(folder)
-    name = _checked_name(folder, name, runs)
-    entry = CATALOGUE[name]
+    entry = CATALOGUE[_checked_name(folder, name, runs)]
+    if not name and entry.plot is gain_map and (view or options.keys() - entry.options):
+        entry = entry_of(headline.throughput)  # A map has no panels or scales to choose.
+    name = entry.plot.__name__
     if view is None:
         # The option `x` of the figure with custom axes may also be a measure.
         own = {"x": options.pop("x")} if "x" in options and "x" in entry.options else {}

@@ -6,7 +6,7 @@ from dashboards.figures.style import theme
 
 _RULES = "".join(
     Path(__file__).with_name(name).read_text(encoding="utf-8")
-    for name in ("look.css", "claims.css", "baseline.css")
+    for name in ("look.css", "claims.css", "baseline.css", "ratio_maps.css")
 )
 
 RESULT_RULES = Path(__file__).with_name("result.css").read_text(encoding="utf-8")

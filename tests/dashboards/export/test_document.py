@@ -88,7 +88,7 @@ def test_files_are_written_again_with_their_width_once_there_are_new_results(
 def test_a_figure_that_is_too_high_for_one_column_spans_two(
     folder: Path, drawn: list[float], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(images, "height_problem", lambda figure: "too high")
+    monkeypatch.setattr(images, "size_problem", lambda figure: "too high")
     document.write(folder, folder / "paper", 8.4)
     assert drawn == [16.8]
     assert r"\begin{figure}" not in (folder / "paper" / "results.tex").read_text()

@@ -56,5 +56,5 @@ def test_a_computed_capacity_does_not_get_the_symbol_of_a_measurement() -> None:
 def test_too_many_panels_for_a_page_are_reported() -> None:
     points = aggregate_repeats(grid_runs(request_bytes=range(1000, 1012)))
     figure = throughput_by_clients(points, View(columns="request_bytes", rows="replicas"))
-    assert images.height_problem(images.for_paper(figure, 5))
-    assert not images.height_problem(images.for_paper(figure, 17))
+    assert images.size_problem(images.for_paper(figure, 5))
+    assert not images.size_problem(images.for_paper(figure, 17))

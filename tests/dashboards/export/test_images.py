@@ -125,7 +125,7 @@ def test_no_text_of_a_grid_overlaps_another_or_is_cut(page: Page, width_cm: floa
     for figure in grids():
         drawn = images.for_paper(figure, width_cm)
         assert_is_legible(page, drawn)
-        assert not images.height_problem(drawn)
+        assert not images.size_problem(drawn)
 
 
 def assert_is_legible(page: Page, drawn: go.Figure) -> None:
@@ -177,7 +177,7 @@ def test_long_headings_of_runs_with_faults_leave_the_titles_of_columns_free(page
     longer = runs.assign(suspect_timeout_ms=300.0 + runs.index)
     drawn = images.for_paper(runs_with_faults(longer, timeline, latency, events), 8.4)
     assert_is_legible(page, drawn)
-    assert not images.height_problem(drawn)
+    assert not images.size_problem(drawn)
 
 
 @pytest.mark.long

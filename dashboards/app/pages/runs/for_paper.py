@@ -120,7 +120,7 @@ def content(chosen: Selection, width: str) -> list[Any]:
     size = {"width": printed.layout.width, "height": printed.layout.height}
     preview = dcc.Graph(figure=printed, config={"staticPlot": True}, style=size)
     command = recipe.command("--width", width.strip(), "--out", f"{recipe.name}.pdf")
-    problem = images.height_problem(printed)
+    problem = images.size_problem(printed)
     return [
         *([error_alert("The figure is too tall", problem)] if problem else []),
         html.Div(preview, className="paper-preview"),
