@@ -57,8 +57,11 @@ def number_of_variable(name: str, text: str) -> float:
 
 def cpu_used() -> CpuUsed:
     """Return the CPU that this process and its machine have used so far."""
-    busy_s, idle_s = busy_and_idle_s(psutil.cpu_times()._asdict())
-    return CpuUsed(machine_id(), time.process_time(), busy_s, idle_s)
+    times_s = psutil.cpu_times()._asdict()
+    busy_s, idle_s = busy_and_idle_s(times_s)
+    # The kernel forwards and shapes a run's own packets in soft interrupts, outside any process.
+    packets_s = times_s.get("softirq", 0.0)
+    return CpuUsed(machine_id(), time.process_time(), busy_s - packets_s, idle_s + packets_s)
 
 
 def background_cpu_share(actors: Sequence[CpuInterval], driver: CpuInterval) -> float:

@@ -4,6 +4,7 @@ import ast
 import subprocess
 import sys
 
+import psutil
 import pytest
 
 from actors.operating_system import ResidentMemory
@@ -15,6 +16,17 @@ from actors.runtime.machine import (
     cpu_used,
     machine_id,
 )
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="Only Linux counts soft interrupts.")
+def test_the_kernels_work_on_packets_is_no_other_program(monkeypatch) -> None:
+    before = psutil.cpu_times()
+    after = before._replace(
+        user=before.user + 5, softirq=before.softirq + 15, idle=before.idle + 80
+    )
+    monkeypatch.setattr(psutil, "cpu_times", iter([before, after]).__next__)
+    interval = cpu_used(), cpu_used()
+    assert background_cpu_share([interval], interval) == pytest.approx(0.05, abs=0.01)
 
 
 def test_the_resident_memory_is_measured_for_this_process() -> None:
