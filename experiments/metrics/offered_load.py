@@ -2,7 +2,8 @@
 
 If it does not, its queue grows for as long as the run lasts, and its latency has no steady value.
 Slightly above the capacity, the queue grows too slowly to stand out from noise in a short run. So
-the computed capacity counts as evidence, too.
+the computed capacity counts as evidence, too. Real hosts have none, but at their capacity they
+never work off a backlog.
 
 A table here has a row for each run, or for each point. "Window" means the measurement window.
 """
@@ -19,6 +20,7 @@ from experiments.errors import InputError
 from experiments.model.capacity import capacity
 from experiments.schema.bottleneck import BURST_FACTOR
 from experiments.schema.measures import LATENCY_PREFIXES
+from experiments.schema.peak_roles import RATE
 from experiments.schema.rows import RunOrPoint
 from experiments.suite.run_config import RunConfig
 
@@ -31,9 +33,13 @@ NOISE_SIGMAS = 3.0
 GROWTH_SHARE = 0.2
 """By how much the requests in flight may grow from the first third of a window to the last."""
 
+BACKLOG_POOLS = 2
+"""With this many pools in flight, as many requests wait for a client as are being served."""
+
 RATE_MISSED = "offered-rate-missed"
 GROWING_QUEUE = "growing-queue"
 ABOVE_CAPACITY = "above-capacity"
+STANDING_QUEUE = "standing-queue"
 """The signs of overload, the clearest first. They are also the names of their warnings."""
 
 
@@ -54,11 +60,15 @@ def overload_sign(table: pd.DataFrame) -> "pd.Series[str]":
     window_s = np.where(np.isnan(column("window_s")), column("duration_s"), column("window_s"))
     # Arrivals in the window are a Poisson count, with standard deviation sqrt(mean).
     noise = NOISE_SIGMAS * np.sqrt(rate * window_s)
+    # The pool of an automatic rate saturates the hosts. A stored run keeps its release's verdict.
+    has_saturating_pool = np.asarray(table.get("peak_role") == RATE) & (column("overloaded") != 0)
+    in_flight_min = np.minimum(in_flight_at_first, column("in_flight_last_third"))
     signs = {
         RATE_MISSED: ~answers_offered_rate(throughput, rate, window_s),
         GROWING_QUEUE: growth > np.maximum(noise, GROWTH_SHARE * in_flight_at_first),
         # A throughput above the computed capacity, by more than a burst, refutes that capacity.
         ABOVE_CAPACITY: (rate > capacity_rps) & (throughput <= BURST_FACTOR * capacity_rps),
+        STANDING_QUEUE: has_saturating_pool & (in_flight_min > BACKLOG_POOLS * column("clients")),
     }
     is_open_loop = rate > 0
     clearest_sign = np.select(
@@ -92,7 +102,8 @@ def overloaded(config: RunConfig, metrics: Mapping[str, float]) -> float:
         return 0.0
     if config.faults:
         return math.nan
-    run = {"arrival_rate_rps": config.arrival_rate_rps, "duration_s": config.duration_s, **metrics}
+    settings = "arrival_rate_rps", "duration_s", "clients", "peak_role"
+    run = {key: getattr(config, key) for key in settings} | dict(metrics)
     with suppress(InputError):  # A user's code has failed, which the sweep reports.
         run["capacity_rps"] = capacity(config.workload_config()).throughput_rps
     return float(overload_sign(pd.DataFrame([run])).item() != "")

@@ -428,7 +428,7 @@ _ABOUT_THE_LOAD = {
         manual_fix="If an older release preloaded a store, run the suite into a new folder.",
         fix_recipe=_warm_up_longer(lambda runs: runs["warmup_s"] + runs["duration_s"]),
     ),
-    # The next five explain why a latency is not shown, so they apply to all valid runs.
+    # The next six explain why a latency is not shown, so they apply to all valid runs.
     "small-pool": Rule(
         condition="An open loop missed its offered load although no resource was saturated: "
         "`limited_by` is `clients`.",
@@ -449,7 +449,7 @@ _ABOUT_THE_LOAD = {
         concerns=("throughput", "latency"),
     ),
     "end-of-curve": Rule(
-        condition="An automatic rate above the reference rate showed one of the next three signs "
+        condition="An automatic rate above the reference rate showed one of the next four signs "
         "of overload.",
         finds=lambda runs: runs["ends_curve"],
         message="The hosts did not sustain {arrival_rate_rps:,.0f} requests/s in an open loop, so "
@@ -487,6 +487,15 @@ _ABOUT_THE_LOAD = {
         finds=lambda runs: runs["overload_sign"] == offered_load.ABOVE_CAPACITY,
         message="The offered {arrival_rate_rps:,.0f} requests/s exceed the computed capacity of "
         "{capacity_rps:,.0f}, so latency grows without bound",
+        fix_recipe=_OFFER_LESS,
+        concerns=("latency",),
+    ),
+    offered_load.STANDING_QUEUE: Rule(
+        condition='With `load = "auto"`, the unanswered requests were over twice the client pool '
+        "in both the first and the last third of the measurement window.",
+        finds=lambda runs: runs["overload_sign"] == offered_load.STANDING_QUEUE,
+        message="The hosts never worked off a backlog of {in_flight_last_third:,.0f} requests, so "
+        "latency has no steady state",
         fix_recipe=_OFFER_LESS,
         concerns=("latency",),
     ),

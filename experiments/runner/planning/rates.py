@@ -7,6 +7,7 @@ from msgspec.structs import replace
 
 from actors.runtime.metrics import end_of_bin_s
 from actors.services.kv_filling import filling_requests, preloaded_keys
+from experiments.analysis.reference_rate import REFERENCE_SHARE_MAX
 from experiments.runner.planning import margins
 from experiments.runner.planning.sizing import Sizing, round_up
 from experiments.schema.bottleneck import DELAYS
@@ -71,11 +72,12 @@ def at_rate(peak: RunConfig, peak_rps: float, rate_rps: float) -> RunConfig:
 def on_real_hosts(config: RunConfig, peak: RunConfig, peak_rps: float) -> RunConfig:
     """Adapt an open loop of `at_rate` to hosts whose links and speed the planner does not know.
 
-    Near the peak, it gets the peak's windows, which are known to sustain its rate.
+    Pilots know neither, and their windows can overload such hosts at 60% of the peak. So above the
+    reference rates, it gets the peak's windows, which are known to sustain its rate.
     """
     duration_s = max(config.duration_s, margins.REAL_POINT_DURATION_S)
     config = Sizing(peak, peak.tuned.split()).change(config, {"duration_s": duration_s})
-    if config.arrival_rate_rps < NEAR_PEAK_SHARE * peak_rps:
+    if config.arrival_rate_rps <= REFERENCE_SHARE_MAX * peak_rps:
         return config
     return replace(config, planned="", **{key: getattr(peak, key) for key in WINDOWS})
 

@@ -13,6 +13,7 @@ from experiments.metrics.offered_load import overload_sign
 from experiments.text.numbers import measure_text
 
 RUN = {"arrival_rate_rps": 6250.0, "throughput_rps": 6150.0, "duration_s": 5.0}
+BACKLOG = {"clients": 160, "in_flight_first_third": 616.0, "in_flight_last_third": 609.0}
 
 
 @pytest.mark.parametrize(
@@ -26,6 +27,10 @@ RUN = {"arrival_rate_rps": 6250.0, "throughput_rps": 6150.0, "duration_s": 5.0}
         ({"throughput_rps": 5900.0}, "offered-rate-missed"),
         ({"throughput_rps": 5900.0, "window_s": 0.6}, ""),  # It may be noise.
         ({"in_flight_first_third": 100.0, "in_flight_last_third": 700.0}, "growing-queue"),
+        (BACKLOG | {"peak_role": "rate"}, "standing-queue"),
+        (BACKLOG | {"peak_role": "rate", "in_flight_last_third": 200.0}, ""),
+        (BACKLOG | {"peak_role": "rate", "overloaded": 0.0}, ""),  # From an earlier release.
+        (BACKLOG, ""),  # The user's pool need not saturate anything.
     ],
 )
 def test_each_sign_of_overload_is_recognised(facts: dict[str, float], sign: str) -> None:

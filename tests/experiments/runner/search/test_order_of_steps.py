@@ -36,6 +36,13 @@ def test_rates_follow_the_confirmed_peak_and_not_a_lucky_trial(hosts) -> None:
     assert shares == pytest.approx([0.6, 0.8, 0.9], rel=0.02)
 
 
+def test_only_the_reference_rate_leaves_its_windows_to_pilots(hosts) -> None:
+    hosts.run(protocol="jpaxos")
+    peak, reference, *others = (each for each in hosts.ran if each.peak_role != "trial")
+    assert reference.planned
+    assert {(each.planned, each.window) for each in others} == {("", peak.window)}
+
+
 def test_a_precision_keeps_the_rates_although_its_longer_peak_differs(hosts) -> None:
     once = hosts.run(protocol="jpaxos")
     hosts.behave = lambda config: served(
@@ -57,6 +64,15 @@ def test_no_rate_exceeds_the_median_of_a_peak_whose_first_run_was_lucky(hosts) -
 
 def test_a_curve_ends_at_its_first_overload_without_advice_on_the_rate(hosts) -> None:
     hosts.behave = lambda config: served(config, min(config.arrival_rate_rps, 22_000) or None)
+    results = hosts.run(protocol="jpaxos")
+    assert rates_rps(hosts) == [20_000, 27_000]
+    assert set(results.warnings["rule"]) == {"end-of-curve", "few-repeats"}
+
+
+def test_a_backlog_that_never_drains_ends_the_curve_without_another_attempt(hosts) -> None:
+    hosts.behave = lambda config: served(
+        config, waiting=4 * config.clients * (config.arrival_rate_rps > 22_000)
+    )
     results = hosts.run(protocol="jpaxos")
     assert rates_rps(hosts) == [20_000, 27_000]
     assert set(results.warnings["rule"]) == {"end-of-curve", "few-repeats"}
