@@ -37,12 +37,15 @@ Where S-Paxos has no simple formula, its ratio to JPaxos must rise along the axi
 
 @pytest.mark.long
 @pytest.mark.parametrize("name", QUESTIONS.names)
-def test_a_question_has_the_predicted_answer_and_no_warning(name, tmp_path):
-    paxoscope.run(name, out=tmp_path)
+@pytest.mark.parametrize("seed", range(3))
+def test_a_question_has_the_predicted_answer_and_no_warning(name, seed, tmp_path):
+    results = paxoscope.run(name, out=tmp_path, seed=seed)
+    assert not (results.runs["overloaded"] > 0).any()
     sweep = Sweep(store.read_runs(tmp_path), tmp_path)
     table = sweep.table()
     headline = headline_of(sweep, table)
     assert headline.answer
+    assert sweep.shown(sweep.warnings).query("severity != 'note'")["rule"].tolist() == []
     assert not [tag for tag in headline.tags if tag.tone in ("warning", "error")]
     measure, of_jpaxos, of_spaxos = PREDICTIONS[name]
     assert table.question.measure == measure
