@@ -115,7 +115,8 @@ class Results:
           "open" (inconclusive).
         - `throughput_vs_protocol`, `latency_vs_protocol` and their `_vs_first` counterparts: the
           same ratios of the throughput and the median latency, whatever the main measure.
-        - Each measure, such as `throughput_rps`.
+        - Each measure, such as `throughput_rps`. With a `p99_limit_ms`, that is the highest offered
+          rate within the limit, or nan, and `peak_rps` has the peak.
         - For each measure and ratio, its interval in `_low` and `_high`, and all its `_marks`.
         - `warnings`: the names of the warnings that affect a value in the row, and `repeats`.
         - `overloaded`: whether the offered load exceeded capacity. If so, the point has no latency.

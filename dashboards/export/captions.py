@@ -125,7 +125,7 @@ def _axes_sentence(figure: go.Figure) -> str:
     title = str(figure.layout.title.text).lower()
     if title == f"peak {y}":
         y = title
-    elif load := re.fullmatch(rf"{re.escape(y.lower())}( at [\w,./(): ]+)", title):
+    elif load := re.fullmatch(rf"{re.escape(y.lower())}( at [\w,./():≤ ]+)", title):
         y += load[1]
     relation = f"vs. {x}" if x else f"by {setting_noun(facts['x'] or REGION)}"
     return sentence(f"{y} {relation}")

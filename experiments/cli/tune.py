@@ -16,7 +16,7 @@ from actors.notation.formatting import format_value
 from experiments.analysis.estimates.estimate import Estimate
 from experiments.cli import options
 from experiments.cli.report import write_report
-from experiments.errors import EXIT_FAILED
+from experiments.errors import EXIT_FAILED, InputError
 from experiments.runner.preparation import prepare_sweep
 from experiments.runner.progress.progress_display import brief
 from experiments.runner.rerun import warn_of_other_hardware
@@ -24,7 +24,7 @@ from experiments.runner.suite_run import Command, print_nothing_to_run
 from experiments.runner.tuning import TuningPlan, TuningSearch, TuningTrial, searches_of
 from experiments.schema.measures import MEASURES
 from experiments.storage.store import ResultsWriter
-from experiments.suite import Suite
+from experiments.suite import Suite, load_suite
 from experiments.suite.overrides import Overrides
 from experiments.suite.parsing import check_top_level_value
 from experiments.terminal import Terminal, numbers, titled_table
@@ -42,13 +42,16 @@ def run(
     address: str | None,
 ) -> int:
     """Tune each protocol and case of a suite, and print the best settings; return the exit code."""
-    for key, instead in (("peak", "paxoscope run --peak"), ("load", "paxoscope run")):
-        if key in overrides and check_top_level_value(key, overrides[key]):
-            options.refuse_settings(overrides, [key], f"does not apply to tune; use `{instead}`")
-    if "p99_ms_max" in overrides:
-        options.note("--set p99_ms_max is ignored, because --p99-ms replaces it")
+    if check_top_level_value("peak", overrides.get("peak", False)):
+        reason = "does not apply to tune; use `paxoscope run --peak`"
+        options.refuse_settings(overrides, ["peak"], reason)
+    for key in ("p99_ms_max", "p99_limit_ms"):
+        if key in overrides:
+            options.note(f"--set {key} is ignored, because --p99-ms replaces it")
     console = Terminal()
-    sweep = prepare_sweep(path_or_name, out, console, {**overrides, "peak": False, "load": ""})
+    load = overrides.get("load", _load_of(path_or_name, overrides))
+    of_tune = {"peak": False, "load": load, "p99_limit_ms": 0}
+    sweep = prepare_sweep(path_or_name, out, console, {**overrides, **of_tune})
     suite, folder = replace(sweep.suite, p99_ms_max=p99_ms), sweep.folder
     options.note_unused(suite, overrides)
     warn_of_other_hardware(console, sweep, sys.argv[1:], address)
@@ -59,6 +62,7 @@ def run(
     )
     sweep.record_parent()
     with command, ResultsWriter(folder, suite) as results:
+        searches = searches_of(command.surveyed(suite, results), trials)
         new_plan = partial(TuningPlan, searches, results, partial(_print_trial, console))
         command.drive_until_placed_alike(new_plan, results)
         if not command.has_run:
@@ -66,6 +70,15 @@ def run(
     console.print(_best_settings_table(searches, p99_ms))
     write_report(folder)
     return 0 if all(search.best for search in searches) else EXIT_FAILED
+
+
+def _load_of(path_or_name: str, overrides: Overrides) -> str:
+    """Return "auto" if a suite leaves its rates to Paxoscope, and all its points have a peak."""
+    try:
+        suite = load_suite(path_or_name, overrides)
+    except InputError:  # Any other problem shows again with a fixed load.
+        return ""
+    return "" if any(point.arrival_rate_rps for point in suite.points()) else suite.load
 
 
 def _print_trial(console: Terminal, search: TuningSearch) -> None:
@@ -86,7 +99,8 @@ def _describe_trial(trial: TuningTrial) -> str:
         latency = "overloaded"
     else:
         latency = f"p99 {brief(trial.point, 'latency_ms_p99')} ms"
-    return f"{settings}: {brief(trial.point, 'throughput_rps')} req/s, {latency}"
+    result = f"{brief(trial.point, 'throughput_rps')} req/s, {latency}"
+    return f"{settings}: {result}" if settings else result
 
 
 def _best_settings_table(searches: Sequence[TuningSearch], p99_ms: float) -> Table:

@@ -80,12 +80,13 @@ def _search_and_measure(suite: Suite, results: ResultsWriter) -> Iterator[Plan]:
         if copy_trials(found, missing, results):
             continue
         runs = _next_round(found, searches.steps(), missing) if suite.rules.checks_peaks else []
-        if not runs:
-            break
-        tried.update(run.run_id for run in runs)
+        has_new_runs = any(run.run_id not in tried for run in missing)
+        tried.update(run.run_id for run in runs or missing)
         later = [Forecast(run, may_grow=True) for run in missing if run.run_id not in tried]
-        yield GridPlan(found, searches.with_earlier_results(runs), later)
-    yield rest
+        yield GridPlan(found, searches.with_earlier_results(runs), later) if runs else rest
+        # The repeats of a precision may move a p99 across the limit, which calls for more probes.
+        if not (runs or (suite.p99_limit_ms and has_new_runs)):
+            return
 
 
 def _next_round(

@@ -187,7 +187,7 @@ class Command:
     ) -> FinishedSuite:
         """Search the peaks of a suite if it asks for them, and run its missing runs."""
         with ResultsWriter(folder, suite) as results:
-            suite = self._surveyed(suite, results)
+            suite = self.surveyed(suite, results)
             plan = self.drive_until_placed_alike(
                 partial(plan_of, suite, results), results, observers
             )
@@ -242,7 +242,7 @@ class Command:
             plan = new_plan()
             self._console.print_progress("Nodes have joined. Repeating the runs that shared nodes.")
 
-    def _surveyed(self, suite: Suite, results: ResultsWriter) -> Suite:
+    def surveyed(self, suite: Suite, results: ResultsWriter) -> Suite:
         """Survey the nodes if a suite needs that, and store the result in its folder."""
         if (run := run_to_survey(suite)) is None:
             return suite

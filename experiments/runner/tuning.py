@@ -7,15 +7,19 @@ search of its own.
 `TuningPlan` takes the searches in turn. Each of its stages is a round: a `_Sampler` chooses a few
 points, and learns from their results before it chooses the next ones.
 
+With `load = "auto"`, a trial is an automatic sweep of one point, with the latency limit. Its result
+is the highest request rate within that limit.
+
 The runs of each trial are stored like those of any suite. So finished runs are never repeated, and
 an interrupted search resumes.
 """
 
 import math
 from collections import deque
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Generator, Iterator, Sequence
 from functools import partial
 from itertools import product
+from operator import attrgetter
 from typing import Final, NamedTuple
 
 import optuna
@@ -25,10 +29,12 @@ from actors.runtime.cores import available_cores
 from actors.systems.registry import find_protocol
 from experiments.analysis.estimates.estimate import is_at_most
 from experiments.analysis.estimates.points import summarise
+from experiments.analysis.latency_limit import highest_within, meets
 from experiments.errors import InputError
 from experiments.runner.plan import Forecast, Plan, StagedPlan
+from experiments.runner.search.equal_load import EqualLoadPlan
 from experiments.runner.search.peak_search import with_points
-from experiments.runner.suite_plan import plan_of, rows_of
+from experiments.runner.suite_plan import at_peaks, plan_of, rows_of
 from experiments.schema.measures import THROUGHPUT
 from experiments.schema.rows import Point
 from experiments.schema.validity import is_valid_run
@@ -44,6 +50,9 @@ ROUNDS_MIN = 10
 """The fewest rounds that a search aims at. A round is a set of trials that run in parallel."""
 
 _LATENCY: Final = "latency_ms_p99"
+
+_Round = Generator[Plan, None, Sequence[Point]]
+"""Yields the plan for some trials, and then returns the medians of each."""
 
 
 class TuningTrial(NamedTuple):
@@ -70,7 +79,8 @@ class TuningSearch(NamedTuple):
     @property
     def round_size(self) -> int:
         """The trials per round. They cannot learn from each other, so cores may be left idle."""
-        cores = available_cores() if next(self.suite.points()).backend == "simulation" else 1
+        is_parallel = next(self.suite.points()).backend == "simulation" and not self.suite.load
+        cores = available_cores() if is_parallel else 1
         return max(1, min(cores, self.trials_max // ROUNDS_MIN))
 
     @property
@@ -90,7 +100,7 @@ def searches_of(suite: Suite, trials: int) -> list[TuningSearch]:
         TuningSearch(part, [], min(trials, math.prod(map(len, part.axes.values()))))
         for part in _suites_to_search(suite)
     ]
-    if not all(search.suite.axes for search in searches):
+    if not (suite.load or all(search.suite.axes for search in searches)):
         example = "--set 'window=[1, 10, 50]'"
         raise InputError(f"{suite.name}: has no settings to tune; add some: {example}")
     return searches
@@ -119,9 +129,11 @@ class TuningPlan(StagedPlan):
             suite = self._searches[index].suite
             middle = {key: values[len(values) // 2] for key, values in suite.axes.items()}
             sample = RunSpec(f"unchosen-{index}", _point_with(suite, middle), repeat=0)
-            forecast += [Forecast(sample, may_be_stored=self._is_resumed)] * (
-                trials * suite.repeats
-            )
+            if suite.load:
+                of_trial = EqualLoadPlan(_rate_search(suite, middle), {}).forecast()
+            else:
+                of_trial = [Forecast(sample, may_be_stored=self._is_resumed)] * suite.repeats
+            forecast += trials * of_trial
         return forecast
 
     def _rounds(self) -> Iterator[Plan]:
@@ -132,15 +144,28 @@ class TuningPlan(StagedPlan):
             while size := min(search.round_size, self._unchosen[index]):
                 self._unchosen[index] -= size
                 choices = [sampler.choose() for _ in range(size)]
-                points = [_point_with(suite, settings) for settings in choices]
-                # Runs are named by the axes of their suite, which should include the protocol.
-                named = replace(suite, axes={"protocol": [points[0].protocol], **suite.axes})
-                yield plan_of(with_points(named, points), self._results)
-                for settings, point in zip(choices, self._medians(suite, points), strict=True):
+                measure = self._at_highest_rates if suite.load else self._at_given_loads
+                points = yield from measure(suite, choices)
+                for settings, point in zip(choices, points, strict=True):
                     trial = TuningTrial(settings, point[THROUGHPUT], point[_LATENCY], point)
                     sampler.learn(trial)
                     search.trials.append(trial)
                     self._on_trial(search)
+
+    def _at_given_loads(self, suite: Suite, choices: Sequence[dict[str, Value]]) -> _Round:
+        points = [_point_with(suite, settings) for settings in choices]
+        yield plan_of(with_points(_with_protocol_axis(suite), points), self._results)
+        return self._medians(suite, points)
+
+    def _at_highest_rates(self, suite: Suite, choices: Sequence[dict[str, Value]]) -> _Round:
+        (settings,) = choices
+        sweep = _rate_search(suite, settings)
+        yield plan_of(sweep, self._results)
+        loads = sorted(at_peaks(sweep, self._results).points(), key=attrgetter("arrival_rate_rps"))
+        curve = [point for point in self._medians(suite, loads) if point.get("arrival_rate_rps")]
+        if any(meets(point, suite.p99_ms_max) for point in curve):
+            return [highest_within(curve, suite.p99_ms_max)]
+        return curve[:1] or summarise([[]])
 
     def _medians(self, suite: Suite, points: Sequence[RunConfig]) -> Sequence[Point]:
         rows_by_point = [rows_of(repeats(suite, point), self._results) for point in points]
@@ -173,6 +198,16 @@ def _with_dissemination_axes(suite: Suite) -> Suite:
     renamed = {key: new for key, new in renamed.items() if new not in suite.axes}
     axes = {renamed.get(key, key): values for key, values in suite.axes.items()}
     return replace(suite, axes=axes)
+
+
+def _with_protocol_axis(suite: Suite) -> Suite:
+    """Add the protocol to the axes of a search, by which its runs are named."""
+    return replace(suite, axes={"protocol": [next(suite.points()).protocol], **suite.axes})
+
+
+def _rate_search(suite: Suite, settings: dict[str, Value]) -> Suite:
+    axes = {key: [value] for key, value in settings.items()}
+    return _with_protocol_axis(replace(suite, axes=axes, p99_limit_ms=suite.p99_ms_max))
 
 
 def _point_with(suite: Suite, settings: dict[str, Value]) -> RunConfig:

@@ -47,9 +47,8 @@ def is_of_suite(table: pd.DataFrame, suite: Suite) -> "pd.Series[bool]":
 
 def _rates_as_asked(table: pd.DataFrame, suite: Suite) -> "pd.Series[float]":
     """Return each run's request rate, or 0 if `load = "auto"` may have chosen it."""
-    rates = table["arrival_rate_rps"]
-    has_given_rates = table["case"].map(lambda case: any(suite.values_of(str(rates.name), case)))
-    return rates.where(has_given_rates | (table["peak_role"] != RATE), 0.0)
+    is_chosen = table["case"].map(suite.chooses_rates) & (table["peak_role"] == RATE)
+    return table["arrival_rate_rps"].mask(is_chosen, 0.0)
 
 
 def _has_any(

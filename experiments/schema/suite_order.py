@@ -34,6 +34,7 @@ class _Listed(msgspec.Struct):
     percentile: str = ""
     load: str = ""
     reference_rate_rps: float = 0.0
+    p99_limit_ms: float = 0.0
     fills_link: bool = False
 
 
@@ -51,7 +52,8 @@ class Named(NamedTuple):
     """The suite's `reference_rate_rps`."""
     fills_link: bool = False
     gives_rates: bool = False
-    """Whether the suite gives a request rate, in any of its cases."""
+    """Whether the suite gives a request rate, in any of its cases, and searches no others."""
+    p99_limit_ms: float = 0.0
 
     @property
     def order(self) -> tuple[str, ...]:
@@ -69,8 +71,9 @@ def remember(table: pd.DataFrame, suite: Mapping[str, Any]) -> None:
     shown = listed.subject, listed.measure, listed.percentile
     loads = _first_rate_rps(listed), listed.load, listed.reference_rate_rps
     of_cases = (case.get("arrival_rate_rps") for case in listed.cases.values())
-    gives_rates = bool(_first_rate_rps(listed)) or any(of_cases)
-    _attach(table, Named(tuple(listed.axes), *shown, *loads, listed.fills_link, gives_rates))
+    gives_rates = any([_first_rate_rps(listed), *of_cases]) and not listed.p99_limit_ms
+    named = Named(tuple(listed.axes), *shown, *loads, listed.fills_link, gives_rates)
+    _attach(table, named._replace(p99_limit_ms=listed.p99_limit_ms))
 
 
 def _attach(table: pd.DataFrame, named: Named) -> None:

@@ -165,6 +165,10 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
             return [self.cases[case][key]]
         return self.axes.get(key) or ([self.base[key]] if key in self.base else [])
 
+    def chooses_rates(self, case: str) -> bool:
+        """Return whether `load = "auto"` chooses any of a case's request rates."""
+        return bool(self.p99_limit_ms) or not any(self.values_of("arrival_rate_rps", case))
+
     def without(self, key: str) -> Self:
         """Return the suite with the default of a setting, also in its cases."""
         base, axes = without_keys([key], self.base), without_keys([key], self.axes)

@@ -31,6 +31,7 @@ if TYPE_CHECKING:
         sweep_caveats,
     )
     from experiments.text.commands import rerun_command
+    from experiments.text.curve_sentences import limit_phrase
     from experiments.text.differences import pair_text
     from experiments.text.fault_descriptions import describe_faults, name_faults, only_slows
     from experiments.text.fault_names import schedule_names

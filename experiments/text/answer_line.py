@@ -26,6 +26,7 @@ from experiments.schema.measures import (
     ComparedAt,
 )
 from experiments.schema.points import FOLDER
+from experiments.text.curve_sentences import limit_phrase
 from experiments.text.names import Names
 from experiments.text.numbers import cell_text, marked, measure_name, ratio_text
 from experiments.text.setting_names import load_phrase
@@ -142,6 +143,8 @@ class _Writer:
             if not has_loads:
                 return []
             otherwise = "at their lowest loads"
+        elif self._table.p99_limit_ms:
+            return [f"at {limit_phrase(self._table.p99_limit_ms)}"]
         elif MEASURES[measure].compared_at is ComparedAt.RATE_OR_PEAK and is_peak:
             return ["at the highest throughput"]
         elif measure == THROUGHPUT and not is_peak:

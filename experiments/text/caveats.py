@@ -231,6 +231,8 @@ def _below_peak(points: Sequence[Point], table: ComparisonTable) -> tuple[str, F
     if all(cause_of(point).kind is CauseKind.HARNESS for point in points):
         detail = "The machine or the load generator saturated before any host did."
         return f"{detail} Use modelled hosts or more machines.", None
+    if table.p99_limit_ms and all(point["peak_role"] == RATE for point in points):
+        return "A higher rate may meet the limit too, but was not measured.", None
     if any(point["peak_role"] == RATE for point in points):
         return "The run at the peak has failed, or has not finished.", None
     if any(cause_of(point) is Cause.OFFERED_RATE for point in points):

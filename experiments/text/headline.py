@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from actors.notation.formatting import joined
-from experiments.analysis.comparison_table.answer_form import answer
+from experiments.analysis.comparison_table.answer_form import Answer, answer
 from experiments.analysis.comparison_table.ratio_map import RatioMap
 from experiments.analysis.comparison_table.table import ComparisonTable
 from experiments.analysis.sweep import Sweep
@@ -13,11 +13,12 @@ from experiments.text import tags
 from experiments.text.answer_line import answer_line
 from experiments.text.caveats import sweep_caveats
 from experiments.text.change_phrase import change_phrase
+from experiments.text.curve_sentences import curve_sentences
 from experiments.text.map_texts import MapTexts
 from experiments.text.tags import Tag
 
 WORDS_MAX = 35
-"""The headline's word budget. Conditions get what is left; a page's buttons add five more."""
+"""The headline's word budget, without `curve_sentences`. Conditions get what is left."""
 
 
 class Headline(NamedTuple):
@@ -51,12 +52,14 @@ def headline_of(sweep: Sweep, table: ComparisonTable | None) -> Headline:
         for each in table.unaffected
         if each.are_all
     )
-    line = joined(_answer_line(sweep, table), *idle)
+    found = answer(table)
+    line = joined(_answer_line(sweep, table, found), *idle)
     conditions = tags.conditions(table.points)
     needed = [title, line, *(tag.text for tag in about_runs)]
     shown = len(conditions)
     while shown and count_words(" ".join([*needed, *conditions[:shown]])) > WORDS_MAX:
         shown -= 1
+    line = joined(line, *curve_sentences(table, found))  # Their rates need the conditions.
     return Headline(title, [*map(Tag, conditions[:shown]), *about_runs], conditions[shown:], line)
 
 
@@ -71,8 +74,7 @@ def count_words(text: str) -> int:
     return sum(any(map(str.isalpha, token)) for token in text.split())
 
 
-def _answer_line(sweep: Sweep, table: ComparisonTable) -> str:
+def _answer_line(sweep: Sweep, table: ComparisonTable, found: Answer | None) -> str:
     if (ratio_map := RatioMap.of(table)) and (ranges := ratio_map.answer()):
         return MapTexts(ratio_map).answer_line(ranges)
-    found = answer(table)
     return answer_line(table, found, change_phrase(sweep.runs)) if found else ""

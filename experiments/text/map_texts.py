@@ -8,6 +8,7 @@ from experiments.analysis.comparison_table.marks import Marking
 from experiments.analysis.comparison_table.ratio_map import MapAnswer, RatioMap, RatioRange
 from experiments.analysis.estimates.ratio import Ratio
 from experiments.schema.measures import THROUGHPUT
+from experiments.text.curve_sentences import limit_phrase
 from experiments.text.names import Names
 from experiments.text.numbers import measure_heading, ratio_text
 from experiments.text.setting_names import load_phrase
@@ -74,6 +75,8 @@ class MapTexts:
 
     def _load(self, measure: str) -> str:
         """Return the load at which a measure is compared, or "" for peaks."""
+        if measure == THROUGHPUT and (limit_ms := self._map.table.p99_limit_ms):
+            return f"at {limit_phrase(limit_ms)}"
         if measure == THROUGHPUT and self._map.has_peaks:
             return ""
         loads = {load_phrase(each.ratio.cell.point) for each in self._map.ratios(measure)}

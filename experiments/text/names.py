@@ -44,6 +44,10 @@ class Names:
     def tuned(self, row: Row) -> str:
         """Return the settings of a row that a search has chosen, apart from its load."""
         keys = [key for key in row.highest["tuned"].split() if key != self._table.question.load]
+        named = suite_order.named_by_suite(self._table.points)
+        if named.load:  # `tune` has chosen among the axes, and peak searches everything else.
+            axes = {*named.axes, *(["dissemination_window"] if "window" in named.axes else [])}
+            keys = [key for key in keys if key in axes]
         return self._listed(row.highest, keys)
 
     def phrase(self, key: str, value: Any) -> str:

@@ -35,6 +35,7 @@ from experiments.text.caveats import (
     queueing_caveats,
     sweep_caveats,
 )
+from experiments.text.curve_sentences import limit_phrase
 from experiments.text.names import Names, RatioOf
 from experiments.text.setting_names import load_phrase
 
@@ -321,6 +322,8 @@ def group_headings(rows: Sequence[Row]) -> tuple[str, str]:
     if others:
         is_auto = any(row.reference and row.reference["peak_role"] == RATE for row in rows)
         load = "the reference rate" if is_auto else "the lowest load"
+    if limit_ms := max((row.p99_limit_ms for row in rows), default=0.0):
+        return f"At {limit_phrase(limit_ms)}", f"At {load}"
     return "At the highest throughput" if has_faults else "At the peak", f"At {load}"
 
 

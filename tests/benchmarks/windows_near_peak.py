@@ -12,7 +12,7 @@ import tempfile
 from msgspec.structs import replace
 
 import paxoscope
-from experiments.schema.rows import runs_in
+from experiments.schema.rows import cell, runs_in
 from experiments.suite.run_config import WINDOWS, config_of
 from tests.benchmarks.windows import describe, full_scan, measure
 from tests.properties.drawn import Draw, Settings, system
@@ -30,7 +30,7 @@ def main() -> None:
         peak, *_, last = runs_in(runs.sort_values("arrival_rate_rps"))
         config, median_ms = config_of(last), last["latency_ms_p50"]
         best_ms = min(each.latency_ms_p50 for each in full_scan(config).values())
-        of_peak = measure(replace(config, **{key: peak[key] for key in WINDOWS}))
+        of_peak = measure(replace(config, **{key: cell(peak, key) for key in WINDOWS}))
         print(
             f"{seed}: {describe(config)}: {median_ms / best_ms:.2f} of the best, "
             f"{median_ms / of_peak.latency_ms_p50:.2f} of the peak's windows",

@@ -114,12 +114,17 @@ def _scale(layout: Layout) -> Json:
 
 
 def measure_axes(
-    layout: Layout, columns: Sequence[str], *, has_lines: bool, subject: str
+    layout: Layout,
+    columns: Sequence[str],
+    guides: Sequence[float],
+    *,
+    has_lines: bool,
+    subject: str,
 ) -> list[tuple[Json, str]]:
     """Return the y axis of each panel for some measures, and the name of its scale.
 
     All panels share it, unless that makes bars too small. Then only panels that differ in just the
-    subject do.
+    subject do. Each axis also has room for horizontal lines at the `guides`.
     """
     panels = layout.panels
     values = [_values(panel.points, columns) for panel in panels]
@@ -130,22 +135,28 @@ def measure_axes(
     axes = {}
     for name in set(names):
         sharing = [panel for panel, own in zip(panels, names, strict=True) if own == name]
-        axes[name] = _measure_axis(layout, sharing, columns, has_lines=has_lines)
+        axes[name] = _measure_axis(layout, sharing, columns, guides, has_lines=has_lines)
     return [(axes[name], name) for name in names]
 
 
 def _measure_axis(
-    layout: Layout, panels: Sequence[Panel], columns: Sequence[str], *, has_lines: bool
+    layout: Layout,
+    panels: Sequence[Panel],
+    columns: Sequence[str],
+    guides: Sequence[float],
+    *,
+    has_lines: bool,
 ) -> Json:
     measure = MEASURES[columns[0]]
     title = f"{'Latency' if measure.column == MEDIAN else measure.label} ({measure.unit})"
     ends = [f"{columns[0]}_low", f"{columns[0]}_high"]
     values = np.concatenate([_values(panel.points, [*columns, *ends]) for panel in panels])
+    values = np.append(values, guides)
     curves = [_values(curve.rows, columns) for panel in panels for curve in panel.curves]
     # Bars stand on zero, and so does every throughput along the load. So only their tops count.
     if not has_lines or (layout.x in LOADS and measure.column == THROUGHPUT):
         curves = [curve[curve == curve.max(initial=0.0)] for curve in curves]
-    is_wide = theme.spans_widely(np.concatenate([[], *curves]))
+    is_wide = theme.spans_widely(np.concatenate([guides, *curves]))
     is_log = is_wide if layout.view.log_y is None else layout.view.log_y
     return log_axis(title, values) if is_log else linear_axis(title, values)
 

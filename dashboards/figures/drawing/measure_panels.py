@@ -9,7 +9,7 @@ from typing import Any
 
 import plotly.graph_objects as go
 
-from dashboards.figures.drawing import baseline, bound_marks, crossings, peak_lines
+from dashboards.figures.drawing import baseline, bound_marks, crossings, limit_line, peak_lines
 from dashboards.figures.drawing.curves import Curve
 from dashboards.figures.drawing.grid import Json, Subplot, draw_grid
 from dashboards.figures.drawing.guides import legend_entry
@@ -17,7 +17,8 @@ from dashboards.figures.drawing.hover import curve_hovers, marker_attributes
 from dashboards.figures.drawing.layout import Layout, Panel
 from dashboards.figures.drawing.measure_axes import SettingAxis, ThroughputAxis, measure_axes
 from dashboards.figures.style import theme
-from experiments.analysis import BELOW_PEAK, PROTOCOL, Cell
+from experiments.analysis import BELOW_PEAK, PROTOCOL, Cell, p99_limit_ms
+from experiments.schema import P99
 from experiments.text import OVERLOADED, cell_text
 
 _PANEL_HEIGHTS_PIXELS = {1: 220, 2: 150}
@@ -57,10 +58,12 @@ def measure_panels(
     """
     x = against or SettingAxis(layout)
     columns = [measure, *further.values()]
-    y_axes = measure_axes(layout, columns, has_lines=x.has_scale, subject=subject)
+    limit_ms = p99_limit_ms(layout.points) if against and P99 in columns else 0.0
+    guides = [limit_ms] if limit_ms else []
+    y_axes = measure_axes(layout, columns, guides, has_lines=x.has_scale, subject=subject)
     # Bars need a zero, which a logarithmic axis lacks.
     has_bars = not x.has_scale and all(y.get("type") != "log" for y, _ in y_axes)
-    drawing = _Drawing(layout, x, measure, further, has_bars=has_bars)
+    drawing = _Drawing(layout, x, measure, further, limit_ms, has_bars=has_bars)
     subplots = []
     for panel, (y, y_scale) in zip(layout.panels, y_axes, strict=True):
         place = panel.row, panel.column, panel.labels
@@ -89,9 +92,11 @@ class _Drawing:
         x: SettingAxis | ThroughputAxis,
         measure: str,
         further: Mapping[str, str],
+        limit_ms: float,
         *,
         has_bars: bool,
     ) -> None:
+        self._limit_ms = limit_ms
         self._layout = layout
         self._x = x
         self._measure = measure
@@ -102,6 +107,8 @@ class _Drawing:
 
     def traces(self, panel: Panel, y: Json) -> Iterator[Json]:
         """Yield the traces of a panel that has this y axis."""
+        if self._limit_ms:
+            yield limit_line.line(self._limit_ms, self._x.layout)
         for curve in panel.curves:
             names = {"legendgroup": curve.name, "showlegend": False}
             if self._x.has_groups:  # Otherwise Plotly would set each bar off its name.
@@ -145,6 +152,8 @@ class _Drawing:
             yield legend_entry(OVERLOADED, marker=_OVERLOAD_MARK), sentence
         if peak_lines.NAME in kinds:
             yield peak_lines.explanation()
+        if limit_line.NAME in kinds:
+            yield limit_line.explanation(self._limit_ms)
         if crossings.NAME in kinds:
             yield crossings.explanation()
 
@@ -161,6 +170,8 @@ class _Drawing:
     def _curve_traces(self, curve: Curve, y: Json) -> Iterator[Json]:
         cells = self._cells(curve)
         hovers = curve_hovers(curve, self._measure)
+        if self._limit_ms:
+            yield from limit_line.marks(curve, self._colour(curve))
         yield {
             **self._values(curve, self._measure, y),
             **(self._bars(curve, cells) if self._has_bars else self._markers(curve, cells)),

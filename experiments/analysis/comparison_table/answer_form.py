@@ -109,7 +109,7 @@ class Answer(NamedTuple):
             Compared(row, price)
             for row, gain in ends
             if gain.cell.measure == THROUGHPUT and (price := row.ratio(row.baseline, MEDIAN))
-            if price.cell.point["peak_role"] == RATE and row.highest["peak_role"] != RATE
+            if price.cell.point["peak_role"] == RATE and row.peak.point["peak_role"] != RATE
             if price.has_number and price.verdict is not Verdict.INCONCLUSIVE
         ]
         has_one_rate = len({load_of(each.ratio.cell.point) for each in prices}) == 1

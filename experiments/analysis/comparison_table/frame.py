@@ -60,6 +60,8 @@ def _columns(
     for name, measure in _COMPARED.items():
         columns |= _ratio_columns(f"{name}_vs_protocol", table.against_protocol(row, measure))
         columns |= _ratio_columns(f"{name}_vs_first", table.against_first(row, measure))
+    if row.p99_limit_ms:
+        columns |= {"p99_limit_ms": row.p99_limit_ms, "peak_rps": row.peak.estimate.value}
     return columns
 
 

@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 
 from experiments.analysis.comparison_table.question import Question
 from experiments.analysis.comparison_table.table import ComparisonTable
-from experiments.schema.measures import THROUGHPUT
+from experiments.analysis.latency_limit import THROUGHPUT_COLUMNS
 from experiments.schema.rows import Point, cell
 
 BELOW_PEAK = "is_below_peak"
@@ -25,7 +25,10 @@ _POSITION = "position"
 
 
 def with_roles(points: pd.DataFrame, question: Question) -> pd.DataFrame:
-    """Return points with the columns `BELOW_PEAK`, `IS_HIGHEST`, `IS_REFERENCE` and `PEAK`."""
+    """Return points with the columns `BELOW_PEAK`, `IS_HIGHEST`, `IS_REFERENCE` and `PEAK`.
+
+    With a latency limit, the highest point of a row also gets the row's throughput.
+    """
     positions = np.arange(len(points))
     table = ComparisonTable(points.assign(**{_POSITION: positions}), question)
 
@@ -34,12 +37,17 @@ def with_roles(points: pd.DataFrame, question: Question) -> pd.DataFrame:
 
     peaks = np.empty(len(points), object)
     for row in table.folded:
-        peak = row.cell(THROUGHPUT)
         for point in row.points:
-            peaks[cell(point, _POSITION)] = peak
+            peaks[cell(point, _POSITION)] = row.peak
     columns = {
         BELOW_PEAK: are_among(row.highest for row in table.rows if row.is_below_peak),
         IS_HIGHEST: are_among(row.highest for row in table.folded),
         IS_REFERENCE: are_among(row.reference for row in table.folded),
     }
-    return points.assign(**columns, **{PEAK: peaks})
+    points = points.assign(**columns, **{PEAK: peaks})
+    for key in THROUGHPUT_COLUMNS if table.p99_limit_ms else ():
+        values = points[key].to_numpy(copy=True)
+        for row in table.folded:
+            values[cell(row.highest, _POSITION)] = cell(row.highest, key)
+        points[key] = values
+    return points

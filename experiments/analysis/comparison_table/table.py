@@ -1,7 +1,8 @@
 """A sweep's comparison table, read by everything that shows or judges a comparison.
 
 It has a row per protocol and combination of settings. Unless the load is the subject, all loads are
-*folded* into one row. It has each measure at the load that `Measure.compared_at` declares.
+*folded* into one row. It has each measure at the load that `Measure.compared_at` declares. With a
+latency limit, its throughput is the highest request rate within the limit, instead of the peak.
 """
 
 import math
@@ -19,11 +20,12 @@ from experiments.analysis.estimates.cell import Cell
 from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.ratio import Ratio
 from experiments.analysis.estimates.speedups import best_of, falls_short_of_peak
+from experiments.analysis.latency_limit import Bracket, highest_within, p99_limit_ms
 from experiments.analysis.reference_rate import is_at_reference_rate
 from experiments.analysis.variation import rows_of
 from experiments.schema import suite_order
 from experiments.schema.bottleneck import Bottleneck
-from experiments.schema.measures import DOWNTIME, MEASURES
+from experiments.schema.measures import DOWNTIME, MEASURES, THROUGHPUT
 from experiments.schema.peak_roles import (
     AT,
     BEST,
@@ -56,7 +58,7 @@ class Row:
     points: Sequence[Point]
     """Ordered by load. There are several only if the load is folded."""
     highest: Point
-    """The point with the highest throughput."""
+    """The point with the highest throughput, within the latency limit if there is one."""
     reference: Point | None
     """The point for the measures that need an equal load. Beside request rates, never a peak."""
     has_rates: bool
@@ -66,12 +68,32 @@ class Row:
 
     The throughput at a load that the user chose is exact, whatever its bottleneck.
     """
+    peak: Cell = field(init=False)
+    """The highest throughput, whatever its latency."""
+    p99_limit_ms: float = 0.0
     loads: Sequence["Row"] = ()
     """The rows that are folded into this one."""
     baseline: "Row | None" = field(default=None, repr=False)
     """The first protocol's row with the same settings; None for that row itself."""
     origin: "Row | None" = field(default=None, repr=False)
     """The same protocol's row at the first subject value; None for that row itself."""
+
+    def __post_init__(self) -> None:
+        self.peak = self.cell(THROUGHPUT)
+
+    def apply_limit(self, limit_ms: float) -> None:
+        """Make the highest rate within a limit its throughput. A wide bracket leaves a bound."""
+        curve = [point for point in self.points if point["peak_role"] == RATE]
+        peak_rps = math.inf if self.peak.estimate.may_be_higher else self.peak.estimate.value
+        bracket = Bracket.of(curve, peak_rps, limit_ms)
+        self.p99_limit_ms = limit_ms
+        self.highest = highest_within(self.points, limit_ms)
+        self.is_below_peak = bracket.met_rps > 0 and not bracket.is_narrow
+
+    @property
+    def misses_limit(self) -> bool:
+        """Whether it has request rates, but none within its latency limit."""
+        return self.highest["peak_role"] == RATE and math.isnan(self.highest[THROUGHPUT])
 
     @property
     def protocol(self) -> str:
@@ -127,6 +149,7 @@ class ComparisonTable:
         self.keys = self._combination if self.is_folded else self._with_load
         """The settings that tell the `rows` of one protocol apart."""
         self.has_rates = has_rates(points)
+        self.p99_limit_ms = p99_limit_ms(points)
 
     @property
     def rows(self) -> Sequence[Row]:
@@ -208,6 +231,8 @@ class ComparisonTable:
             )
             if has_loads:
                 row.loads = [self._at_one_load(row, point) for point in points]
+            if self.p99_limit_ms:
+                row.apply_limit(self.p99_limit_ms)
             rows.append(row)
         linked = self._linked(rows, self._combination)
         self._linked([each for row in rows for each in row.loads], self._with_load)
@@ -215,7 +240,7 @@ class ComparisonTable:
 
     def _at_one_load(self, row: Row, point: Point | None = None) -> Row:
         """Return the row for one point of a folded row, by default its only point."""
-        point = point or row.highest
+        point = point or row.peak.point
         load = self.question.load
         # Peaks are compared with each other, although each has its own number of clients.
         is_chosen = load in point["tuned"].split() or self.has_rates

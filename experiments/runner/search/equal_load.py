@@ -3,11 +3,13 @@
 The steps are the peaks, the reference rate, and the other rates in ascending order. A protocol's
 curve ends at its first overload. The rates are a function of the earliest run at each peak, so they
 stay the same when the suite resumes or gets more repeats, unless one of these corrects the peak.
+With a latency limit, the probes of `rate_search` follow.
 """
 
 import math
 import statistics
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from itertools import chain, zip_longest
 from operator import attrgetter
 
@@ -19,6 +21,7 @@ from experiments.runner.planning import margins
 from experiments.runner.planning.load import expected_load
 from experiments.runner.planning.rates import NEAR_PEAK_SHARE, curve_rates_rps
 from experiments.runner.search.peak_search import PeakPlan, Search, with_points
+from experiments.runner.search.rate_search import PROBES_MEAN, RateSearch
 from experiments.schema.rows import Run
 from experiments.suite import RunSpec, Suite, run_of
 from experiments.suite.expansion import NearPeak
@@ -33,6 +36,7 @@ class EqualLoadPlan(PeakPlan):
     def __init__(self, suite: Suite, rows: Mapping[str, Run]) -> None:
         super().__init__(replace(suite.without(_RATE), loads_below_peak=0), rows)
         self._asked = suite
+        self._rate_search = RateSearch(suite, rows)
         self._open_loops = self._forecast_open_loops() if self.ready() else []
 
     def steps(self) -> list[list[RunConfig]]:
@@ -55,9 +59,12 @@ class EqualLoadPlan(PeakPlan):
         return super().forecast() + self._open_loops
 
     def _forecast_open_loops(self) -> list[Forecast]:
+        probes = PROBES_MEAN if self.suite.p99_limit_ms else 0
         return [
-            Forecast(run_of(self.suite, point, repeat), may_grow=True, may_be_stored=True)
-            for point in chain(*self._curves().values())
+            Forecast(run_of(self.suite, point, repeat), runs, may_grow=True, may_be_stored=True)
+            for curve in self._curves().values()
+            for point in curve
+            for runs in [1 + probes if point is curve[-1] else 1]
             for repeat in range(self.suite.repeats)
         ]
 
@@ -65,9 +72,9 @@ class EqualLoadPlan(PeakPlan):
         """Tell each open loop near its peak of that peak, and of the previous rate."""
         near_peak = {}
         for search, curve in self._curves().items():
-            previous = None
+            previous, near_rps = None, NEAR_PEAK_SHARE * search.peak_rps
             for point in sorted(curve, key=attrgetter(_RATE)):
-                if point.arrival_rate_rps >= NEAR_PEAK_SHARE * search.peak_rps and search.has_peak:
+                if point.arrival_rate_rps >= near_rps and search.has_peak:
                     for repeat in range(self.suite.repeats):
                         run_id = run_of(self.suite, point, repeat).run_id
                         near_peak[run_id] = NearPeak(search.peak, previous)
@@ -86,10 +93,9 @@ class EqualLoadPlan(PeakPlan):
         curves = {}
         for search, rates_rps in zip(found, self._automatic_rates_rps(ends_rps), strict=True):
             given = [float(rate) for rate in self._asked.values_of(_RATE, search.peak.case) if rate]
-            if given:
-                curves[search] = [search.at_rate(found[search], rate_rps) for rate_rps in given]
-            else:
-                curves[search] = list(_up_to_overload(search, found[search], rates_rps))
+            at_rate = partial(search.at_rate, found[search])
+            curve = [*map(at_rate, given)] or [*_up_to_overload(search, found[search], rates_rps)]
+            curves[search] = [*curve, *self._rate_search.probes(search.peak, curve, at_rate)]
         return curves
 
     def _automatic_rates_rps(self, peaks_rps: Sequence[float]) -> list[list[float]]:

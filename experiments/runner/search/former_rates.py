@@ -32,6 +32,6 @@ def former_rates(suite: Suite, stored: pd.DataFrame, run_ids: Collection[str]) -
     for run_id, case, _, rate_rps, design in at_rates.itertuples(index=False):
         if (design, rate_rps) in loads:
             marks[run_id] = 0.0
-        elif rate_rps not in shared_rps and not any(suite.values_of(_RATE, case)):
+        elif rate_rps not in shared_rps and suite.chooses_rates(case):
             marks[run_id] = 1.0
     return marks

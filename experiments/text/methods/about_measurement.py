@@ -19,6 +19,7 @@ from experiments.analysis.estimates.precision import (
     is_given,
     why_repeats_cannot_tell,
 )
+from experiments.analysis.latency_limit import RESOLUTION, p99_limit_ms
 from experiments.analysis.reference_rate import reference_order
 from experiments.analysis.regressions import group_by_point
 from experiments.metrics.measurement_window import measured_window
@@ -81,6 +82,11 @@ def rates(runs: pd.DataFrame) -> Iterator[str]:
         yield (
             "We measured latency in open loops, and compare it at a reference rate of "
             f"{format_values(rates_rps[:1])} requests/s."
+        )
+    if limit_ms := p99_limit_ms(runs):
+        yield (
+            f"We report the highest request rate with a p99 latency of at most {limit_ms:,g} ms, "
+            f"found by bisection to {RESOLUTION - 1:.0%}."
         )
 
 

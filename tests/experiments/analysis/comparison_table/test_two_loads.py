@@ -110,7 +110,7 @@ def test_a_paper_has_the_same_groups() -> None:
 
 
 def test_the_answer_adds_a_conclusive_price() -> None:
-    assert answer(auto()).endswith("1.5× its median latency at 100 requests/s.")  # noqa: RUF001
+    assert "1.5× its median latency at 100 requests/s." in answer(auto())  # noqa: RUF001
 
 
 def test_the_answer_omits_an_inconclusive_price() -> None:

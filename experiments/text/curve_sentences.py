@@ -1,0 +1,59 @@
+"""Writes what the curves of `load = "auto"` add to an answer line."""
+
+from collections.abc import Iterator
+from typing import assert_never
+
+from actors.notation.formatting import counted, format_three_digits, listed
+from experiments.analysis.comparison_table.answer_form import Answer, Speedup
+from experiments.analysis.comparison_table.crossover import Crossover, Onset, crossover
+from experiments.analysis.comparison_table.table import ComparisonTable
+from experiments.text.names import Names
+
+
+def limit_phrase(limit_ms: float) -> str:
+    """Return a latency limit as every output names it."""
+    return f"p99 \N{LESS-THAN OR EQUAL TO} {limit_ms:,g} ms"
+
+
+def curve_sentences(table: ComparisonTable, answer: Answer | None) -> Iterator[str]:
+    """Yield who misses the latency limit or, without a limit, where the medians cross."""
+    if table.p99_limit_ms:
+        yield from _missed_limit(table)
+        return
+    if answer and isinstance(answer.form, Speedup):
+        row = answer.form.ends[-1].row
+    elif len(table.rows) == 2:
+        row = table.rows[-1]
+    else:
+        return
+    if found := crossover(table, row):
+        name = Names(table).contender(found.winner.contender)
+        yield f"{name} has the lower median {_onset(found)} requests/s."
+
+
+def _onset(found: Crossover) -> str:
+    rates = " and ".join(map(_rate, found.rates_rps))
+    match found.onset:
+        case Onset.NEAR:
+            return f"above about {rates}"
+        case Onset.BETWEEN:
+            return f"from somewhere between {rates}"
+        case Onset.AT_LATEST:
+            return f"at and above {rates}"
+        case _:
+            assert_never(found.onset)
+
+
+def _rate(rate_rps: float) -> str:
+    return format_three_digits(rate_rps).removesuffix(".00").removesuffix(".0")
+
+
+def _missed_limit(table: ComparisonTable) -> Iterator[str]:
+    names, missed = Names(table), []
+    for contender in table.contenders:
+        rows = [row for row in table.rows if row.contender == contender]
+        if count := sum(row.misses_limit for row in rows):
+            extent = f" in {count} of {counted(len(rows), 'row')}" if count < len(rows) else ""
+            missed.append(names.contender(contender) + extent)
+    if missed:
+        yield f"No measured rate meets {limit_phrase(table.p99_limit_ms)} for {listed(missed)}."

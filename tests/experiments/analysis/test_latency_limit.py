@@ -1,0 +1,99 @@
+"""With a p99 limit, every output compares the highest request rates within it."""
+
+import math
+
+import pandas as pd
+
+from dashboards.export.tables import result_table, to_markdown
+from dashboards.figures import headline
+from experiments.analysis.comparison_table.frame import as_frame
+from experiments.analysis.sweep import Sweep
+from experiments.schema import suite_order
+from experiments.text.headline import headline_of
+from tests.support.results.table_texts import printed
+from tests.support.sweeps import at_equal_load, speedup_by_hosts, sweep_of
+
+MEDIANS_MS = {
+    "jpaxos": {100: 10.0, 200: 24.0, 208: 26.0, 270: 50.0},
+    "spaxos": {100: 15.0, 270: 18.0, 500: 24.0, 520: 26.0},
+}
+"""Each p99 is 1.2 times its median. The peaks are 300 and 600 requests/s."""
+
+
+def curves() -> pd.DataFrame:
+    runs = at_equal_load(sweep_of(speedup_by_hosts), lambda protocol, **_: MEDIANS_MS[protocol])
+    runs.loc[runs["peak_role"] == "rate", "throughput_rps"] *= 1.01  # Arrivals are random.
+    return runs
+
+
+def within(limit_ms: float, runs: pd.DataFrame | None = None) -> Sweep:
+    runs = curves() if runs is None else runs
+    suite_order.remember(runs, {"load": "auto", "p99_limit_ms": limit_ms})
+    return Sweep(runs)
+
+
+def test_the_table_has_the_offered_rates_beside_the_peaks() -> None:
+    frame = as_frame(within(30).table())
+    assert list(frame["throughput_rps"]) == [200, 500]
+    assert list(frame["throughput_rps_marks"]) == ["", ""]
+    assert list(frame["peak_rps"]) == [300, 600]
+    assert frame["latency_vs_protocol"][1] == 1.5
+
+
+def test_the_answer_leads_with_the_limit_and_its_ratio() -> None:
+    sweep = within(30)
+    answer = headline_of(sweep, sweep.table()).answer
+    assert answer.index("30 ms") < answer.index("2.5") < answer.index("1.5")
+
+
+def test_no_table_calls_the_rate_a_peak() -> None:
+    sweep = within(30)
+    for text in printed(sweep.runs, 80), to_markdown(result_table(sweep.table())):
+        assert "30 ms" in text
+        assert "peak" not in text
+
+
+def test_the_figures_have_the_rates_the_limit_and_the_peaks() -> None:
+    points = within(30).points
+    bars = headline.throughput(None, points).select_traces({"type": "bar"})
+    assert [y for bar in bars for y in bar.y] == [200, 500]
+    curve = headline.latency(points)
+    assert [line.y for line in curve.select_traces({"meta": "limit"})] == [(30, 30)]
+    assert [line.x[0] for line in curve.select_traces({"meta": "peak"})] == [300, 600]
+
+
+def test_an_unfinished_search_gives_a_lower_bound() -> None:
+    sweep = within(30, curves().query("arrival_rate_rps != 520"))
+    assert [row.cell("throughput_rps").estimate.bound for row in sweep.table().rows] == [
+        "exact",
+        "at least",
+    ]
+
+
+def test_a_protocol_that_never_meets_the_limit_is_named_and_has_no_number() -> None:
+    sweep = within(13)
+    jpaxos_rps, spaxos_rps = as_frame(sweep.table())["throughput_rps"]
+    assert jpaxos_rps == 100
+    assert math.isnan(spaxos_rps)
+    assert "S-Paxos" in headline_of(sweep, sweep.table()).answer
+
+
+def test_an_overloaded_rate_never_meets_the_limit() -> None:
+    runs = curves()
+    runs["overloaded"] = 1.0 * (runs["arrival_rate_rps"] == 520)
+    assert as_frame(within(1000, runs).table())["throughput_rps"][1] == 500
+
+
+def test_the_interval_spans_the_rates_of_the_single_repeats() -> None:
+    once = curves()
+    repeats = [
+        once.assign(
+            repeat=repeat,
+            seed=repeat,
+            run_id=once["run_id"] + f"-{repeat}",
+            latency_ms_p99=factor * once["latency_ms_p99"],
+        )
+        for repeat, factor in enumerate([0.9, 1, 1.1])
+    ]
+    _, spaxos = within(30, pd.concat(repeats, ignore_index=True)).table().rows
+    assert spaxos.cell("throughput_rps").estimate.interval == (500, 270, 520)

@@ -1,0 +1,89 @@
+"""The search finds the highest rate within a p99 limit, on hosts that queue as M/M/1."""
+
+import numpy as np
+import pytest
+
+import paxoscope
+from actors.protocols.clients.latency_histogram import buckets_of
+from experiments.cli import tune
+from experiments.runner.progress.suite_estimate import forecast_of
+from experiments.suite import load_suite
+from tests.support.fake_real_hosts import PEAKS_RPS, served
+
+pytestmark = pytest.mark.system
+
+IDLE_MS = 2
+
+
+def queueing(config):
+    """Answer in `IDLE_MS / (1 - utilization)`. A window of 1 halves the capacity."""
+    peak_rps = PEAKS_RPS[config.protocol] / (2 if config.window == 1 else 1)
+    result = served(config, config.arrival_rate_rps or peak_rps)
+    if config.arrival_rate_rps:
+        latency_s = 1e-3 * IDLE_MS / (1 - config.arrival_rate_rps / peak_rps)
+        result.tables["latency"]["bucket"] = buckets_of(np.array([latency_s]))[0]
+    return result
+
+
+def assert_highest_rates(results, limit_ms: float) -> None:
+    for row in results.table().itertuples():
+        # Latencies are rounded by up to 1%.
+        low, high = (1 - IDLE_MS / (factor * limit_ms) for factor in (0.99, 1.01))
+        assert low / 1.05 <= row.throughput_rps / PEAKS_RPS[row.protocol] <= high
+        assert not row.throughput_rps_marks
+
+
+@pytest.mark.parametrize(
+    ("limit_ms", "settings"),
+    [
+        (7, {}),
+        (2.4, {"protocol": "jpaxos"}),
+        (1000, {"protocol": "jpaxos", "repeats": 2}),
+        (7, {"protocol": "jpaxos", "replicas": [3, 5]}),
+        (7, {"protocol": "jpaxos", "arrival_rate_rps": 5000}),
+        (7, {"protocol": "jpaxos", "precision": 20, "repeats_max": 3}),
+    ],
+    ids=["curves", "below the reference", "loose", "an axis", "a given rate", "a precision"],
+)
+def test_the_rate_is_found_to_five_percent_and_only_once(hosts, limit_ms, settings) -> None:
+    hosts.behave = queueing
+    assert_highest_rates(hosts.run(p99_limit_ms=limit_ms, **settings), limit_ms)
+    assert_highest_rates(paxoscope.load(hosts.folder), limit_ms)
+    assert not forecast_of(load_suite(str(hosts.folder / "suite.toml")), hosts.folder)
+
+
+def test_an_impossible_limit_costs_one_run_and_dropping_it_restores_the_peak(hosts) -> None:
+    hosts.behave = queueing
+    before = hosts.run(protocol="jpaxos").table(by_load=True)
+    results = hosts.run(protocol="jpaxos", p99_limit_ms=1)
+    assert len(hosts.ran) == 1
+    assert results.table()["throughput_rps"].isna().all()
+    assert "1 ms" in results.findings.sentence
+    assert results.report().is_file()
+    assert results.latex_table()
+    assert all(results.figure(name).data for name in results.figures)
+    assert hosts.run(protocol="jpaxos").table(by_load=True).equals(before)
+
+
+def test_a_failed_probe_leaves_a_bound_until_the_sweep_resumes(hosts) -> None:
+    def fail(_):
+        raise RuntimeError("lost a node")
+
+    hosts.behave = queueing
+    hosts.run(protocol="jpaxos")
+    hosts.behave = fail
+    (marks,) = hosts.run(protocol="jpaxos", p99_limit_ms=7).table()["throughput_rps_marks"]
+    assert "\N{GREATER-THAN OR EQUAL TO}" in marks
+    hosts.behave = queueing
+    assert_highest_rates(hosts.run(protocol="jpaxos", p99_limit_ms=7), 7)
+
+
+@pytest.mark.parametrize("axes", [{}, {"window": [1, 8]}])
+def test_tune_searches_the_rate_of_an_automatic_suite(hosts, axes) -> None:
+    hosts.behave = queueing
+    settings = {"protocol": "jpaxos", **axes}
+    options = {"p99_ms": 7, "trials": 5, "out": hosts.folder, "address": "local"}
+    assert tune.run("real_hosts", settings, **options) == 0
+    assert_highest_rates(paxoscope.load(hosts.folder), 7)
+    assert len(paxoscope.load(hosts.folder).table()) == 1
+    assert "timeout" not in repr(paxoscope.load(hosts.folder)), "only the axes are named"
