@@ -1,6 +1,7 @@
 """Each pair of features meets in one of these small simulated suites, and all outputs are sound."""
 
 import io
+import re
 from collections.abc import Iterator
 from functools import cache
 from html import unescape
@@ -16,10 +17,12 @@ import paxoscope
 from actors.notation.formatting import format_three_digits
 from dashboards.app.pages.runs import table as runs_page
 from dashboards.app.result_index import ResultIndex
+from dashboards.export import document, images
 from experiments.analysis.sweep import Sweep
 from experiments.runner.events import Started
 from experiments.runner.simulated import window_pilots
 from experiments.runner.simulated.simulated_backend import _simulate
+from experiments.schema.variants import Variant
 from experiments.storage import store
 from experiments.text.headline import headline_of
 from tests.properties.drawn import REGIONS, is_possible
@@ -119,6 +122,7 @@ def test_features_combine(names, tmp_path, monkeypatch) -> None:
     ended = {}
     monkeypatch.setattr(window_pilots, "BUDGET_S_MIN", 0.0)  # They would outlast these brief runs.
     use_fake_backends(monkeypatch, lambda _: CachedSimulator(ended))
+    monkeypatch.setattr(images, "save", lambda *_: None)  # It needs a browser. Layouts still run.
     *_, load, axes, repeats = names
     top_level, of_load = LOADS[load]
     base = features(names) | of_load
@@ -151,12 +155,17 @@ def _without(settings: dict, keys) -> dict:
 
 
 def assert_outputs_agree(results: paxoscope.Results) -> None:
-    terminal, report = " ".join(repr(results).split()), unescape(results.report().read_text())
+    terminal = " ".join(repr(results).split())
+    html = results.report().read_text()
+    report = unescape(re.sub(r"(?s)<script.*?</script>|</?span[^>]*>", "", html))
     index, folders = ResultIndex(results.folder.parent), [results.folder.name]
     rows, columns = runs_page.table_rows(index, folders), runs_page.columns(index, folders)
     csv = pd.read_csv(io.StringIO(runs_page.as_text(rows, columns, "csv")))
     compared = paxoscope.compare(results, results)
-    latex = results.latex_table()
+    document.write(results.folder, results.folder / "paper", images.COLUMN_CM)
+    paper = (results.folder / "paper" / document.LATEX_FILE).read_text()
+    unit_rps = 1e3 if "(k requests/s)" in paper else 1
+    in_paper = [unit_rps * float(cell) for cell in re.findall(r"& (?:\\\w+ )?([\d.]+) ", paper)]
     assert compared
     assert results.methods()
     assert all(results.figure(name).data for name in results.figures)
@@ -171,7 +180,7 @@ def assert_outputs_agree(results: paxoscope.Results) -> None:
         assert near in compared.points["throughput_rps_b"].tolist()
         text = format_three_digits(rate_rps)
         assert text in report
-        assert text.replace(",", "") in latex.replace(",", "")
+        assert pytest.approx(rate_rps, rel=5e-3) in in_paper, "to three digits"
         assert text in terminal
 
 
@@ -195,6 +204,7 @@ def assert_loads_are_sustained(results: paxoscope.Results) -> None:
 def assert_reference_rate_is_light(results: paxoscope.Results, settings: dict) -> None:
     """Compare with the latency of three clients, which hardly queue."""
     for row in results.table().to_dict("records"):
-        varied = {key: row[key] for key in ("request_bytes", "protocol") if key in row}
+        varied = {key: row[key] for key in ("request_bytes",) if key in row}
+        varied["protocol"] = Variant.named(row["protocol"]).protocol
         unloaded = measure(**settings | varied | {"clients": 3, "warmup_s": 3, "duration_s": 1})
         assert row["latency_ms_p50"] <= UNLOADED_MULTIPLE_MAX * unloaded["latency_ms_p50"]
