@@ -16,6 +16,7 @@ its stored trials. The setting `peak_role` marks a run as a trial, as at the pea
 
 from collections.abc import Collection, Sequence
 from functools import cached_property
+from itertools import chain
 
 import numpy as np
 from msgspec.structs import replace
@@ -124,7 +125,10 @@ class PeakSettings:
             return None
         if self._steps.is_at_busy_loop(row) and self._steps.is_at_busy_loop(last_row):
             config, row = last_config, last_row  # A plateau may end at a larger load.
-        for candidate in self._steps.after(config, row):
+        candidates = self._steps.after(config, row)
+        if self._sizing.checks_peaks and not is_peak(row):  # A slower trial may show the way on.
+            candidates = chain(candidates, self._steps.after(last_config, last_row))
+        for candidate in candidates:
             is_new = _trial_key(candidate) not in tried
             if is_new and is_affordable(candidate) and not any(conflicts(candidate)):
                 return candidate

@@ -6,6 +6,7 @@ from msgspec.structs import replace
 import paxoscope
 from experiments.runner.preparation import prepare_sweep
 from experiments.runner.search.equal_load import EqualLoadPlan
+from experiments.schema.bottleneck import SATURATED_SHARE
 from experiments.suite import parse
 from experiments.suite.run_config import config_of
 from experiments.terminal import Terminal
@@ -40,6 +41,13 @@ def test_a_leader_with_a_faster_link_fills_the_links_of_its_followers() -> None:
     (search,) = searched(suite_of(**HOSTS, **links, replicas=5, request_bytes=1000)).searches
     assert search.peak_rps == pytest.approx(LINK_BYTES_PER_S / 1008, rel=0.03)
     assert len(search.trials) <= 4
+
+
+@pytest.mark.system
+def test_a_search_goes_on_from_a_slower_trial_rather_than_end_unsaturated() -> None:
+    hosts = HOSTS | {"network_delay_ms": 0.1, "cpu_us_per_executed_request": 1000}
+    (search,) = searched(suite_of(**hosts, protocol="spaxos", request_bytes=1000)).searches
+    assert search.peak_rps >= SATURATED_SHARE * 1000
 
 
 def test_a_case_without_a_peak_is_named_at_once_and_keeps_its_clients(tmp_path) -> None:
