@@ -176,9 +176,11 @@ def _place_search(runs: pd.DataFrame, view: View) -> Layout:
 
 
 def _place_rates(runs: pd.DataFrame, view: View) -> Layout:
-    """Put the reference rate beside each protocol's highest rate, if that is another one."""
+    """Put the reference rate beside each protocol's highest steady rate, if that differs."""
     rates, is_reference = runs[_RATE], is_at_reference_rate(runs)
-    highest_rps = rates.groupby(design_numbers(runs)).transform("max")
+    designs = design_numbers(runs)
+    is_overloaded = runs["overloaded"].groupby([designs, rates]).transform("max") > 0
+    highest_rps = rates.mask(is_overloaded & ~is_reference).groupby(designs).transform("max")
     is_highest = (runs["peak_role"] == RATE) & (rates == highest_rps)
     if is_reference.equals(is_highest):
         return place_settings(runs[is_reference], view, x="", pooled=[_RATE])
@@ -190,7 +192,7 @@ def _place_rates(runs: pd.DataFrame, view: View) -> Layout:
         return reference
     rate, *others = set(rates[is_reference])
     label = "reference rate" if others else setting_phrase(_RATE, rate)
-    return _side_by_side(_RATE, {label: reference, "highest rate": highest})
+    return _side_by_side(_RATE, {label: reference, "highest steady rate": highest})
 
 
 def _side_by_side(load: str, layouts: Mapping[str, Layout]) -> Layout:

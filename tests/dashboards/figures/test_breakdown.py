@@ -138,6 +138,13 @@ def test_the_rates_are_in_the_labels_and_no_note_is_above_the_bars() -> None:
     assert "0.25" in latency_breakdown.describe(figure)
 
 
+def test_the_overload_that_ends_a_curve_gives_way_to_the_rate_before_it() -> None:
+    runs = at_equal_load(sweep_of(speedup_by_hosts), with_price)
+    runs["overloaded"] = 1.0 * (runs["arrival_rate_rps"] == 500)
+    _, highest = latency_breakdown(runs, phases_of(runs)).layout.meta["panels"]
+    assert set(numbers(highest["title"])) == {"250"}
+
+
 def test_an_unknown_subset_is_rejected(runs: pd.DataFrame) -> None:
     with pytest.raises(InputError, match="slowest"):
         latency_breakdown(runs, phases_of(runs), requests="p99")
