@@ -242,10 +242,15 @@ def place(points: pd.DataFrame, question: Question, view: View = AUTOMATIC) -> L
     elif question.subject in further and not (view.rows or view.columns):
         fits = counts[question.subject] <= _SUBJECT_PANELS_MAX
         view = replace(view, columns=question.subject if fits else "")
-    # Two reference rates are no setting of the sweeps. The title names them.
-    is_in_title = _rates_by_sweep(points) and _RATE not in (x, *chosen)
-    pooled = [_RATE] if is_in_title else []
+    # Two reference rates are no setting of the sweeps, and neither are the rates within a limit.
+    is_result = _rates_by_sweep(points) or _are_within_limit(points)
+    pooled = [_RATE] if is_result and _RATE not in (x, *chosen) else []
     return place_settings(points, view, x=x, in_legend=in_legend, pooled=pooled)
+
+
+def _are_within_limit(points: pd.DataFrame) -> bool:
+    are_highest = IS_HIGHEST in points and points[IS_HIGHEST].all()
+    return bool(are_highest and named_by_suite(points).p99_limit_ms and points["tuned"].all())
 
 
 def _most_loads(asked: pd.DataFrame, question: Question) -> int:

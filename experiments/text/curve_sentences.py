@@ -37,7 +37,7 @@ def _onset(found: Crossover) -> str:
         case Onset.NEAR:
             return f"above about {rates}"
         case Onset.BETWEEN:
-            return f"from somewhere between {rates}"
+            return f"above a crossover between {rates}"
         case Onset.AT_LATEST:
             return f"at and above {rates}"
         case _:

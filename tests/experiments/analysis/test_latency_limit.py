@@ -62,6 +62,15 @@ def test_the_figures_have_the_rates_the_limit_and_the_peaks() -> None:
     assert [line.x[0] for line in curve.select_traces({"meta": "peak"})] == [300, 600]
 
 
+def test_the_rates_along_a_setting_form_one_line_per_protocol() -> None:
+    def medians_ms(throughput_rps, **_):
+        return {50: 10.0, throughput_rps / 2: 20.0, 0.51 * throughput_rps: 40.0}
+
+    sweep = within(30, at_equal_load(sweep_of(speedup_by_hosts, replicas=[3, 5]), medians_ms))
+    lines = headline.throughput(None, sweep.points).select_traces(lambda line: line.x == (3, 5))
+    assert [line.name for line in lines] == ["JPaxos", "S-Paxos"]
+
+
 def test_an_unfinished_search_gives_a_lower_bound() -> None:
     sweep = within(30, curves().query("arrival_rate_rps != 520"))
     assert [row.cell("throughput_rps").estimate.bound for row in sweep.table().rows] == [
