@@ -148,7 +148,6 @@ class _Drawing:
             layout,
             [self._subplot(index, grid) for index, grid in enumerate(self._grids)],
             legend=self._legend(),
-            notes=[] if self._verdicts else ["No cell has results for both protocols."],
             marks=self._marks(),
             panel_height=self._panel_height_px(),
             dragmode=False,
@@ -159,7 +158,7 @@ class _Drawing:
         figure.layout.shapes = list(self._outlines(figure))
         facts = {key: value for key, value in facts_of(figure).items() if key != "printed"}
         figure.layout.meta = facts | {
-            "notes": [title, *facts["notes"]],  # A paper drops the title, and prints these.
+            "notes": [title],  # A paper drops the title, and prints these.
             "table": list(self._records()),
             "width_min_px": self._width_min_px(),
         }
@@ -254,16 +253,10 @@ class _Drawing:
             Verdict.INCONCLUSIVE: f"{INCONCLUSIVE} inconclusive",
         }
         for verdict in filter(self._verdicts.__contains__, names):
-            line = {"color": theme.MUTED, "width": 1 if verdict is Verdict.INCONCLUSIVE else 0}
-            fill = self._scale.fill(verdict)
-            yield go.Scatter(
-                x=[None],
-                y=[None],
-                mode="markers",
-                name=figure_text(names[verdict]),
-                marker={"symbol": "square", "size": 12, "color": fill, "line": line},
-                line={"color": theme.MUTED},  # In print, a guide keeps its symbol.
-            )
+            outline_px = 1 if verdict is Verdict.INCONCLUSIVE else 0
+            yield _swatch(names[verdict], self._scale.fill(verdict), outline_px)
+        if MISSING_VALUE in map(self._text, self._cells):
+            yield _swatch(f"{MISSING_VALUE} no result", theme.CLEAR)
 
     def _marks(self) -> list[str]:
         texts = "".join(map(self._text, self._cells))
@@ -289,6 +282,18 @@ class _Drawing:
         """Return the width below which the texts become unreadable. A narrower page scrolls."""
         column_width = max(round(_CELL_WIDTH_EM * self._font), _label_width(self._x))
         return _BESIDE_CELLS + _label_width(self._y) + column_width * len(self._x)
+
+
+def _swatch(name: str, fill: str, outline_px: int = 0) -> go.Scatter:
+    outline = {"color": theme.MUTED, "width": outline_px}
+    return go.Scatter(
+        x=[None],
+        y=[None],
+        mode="markers",
+        name=figure_text(name),
+        marker={"symbol": "square", "size": 12, "color": fill, "line": outline},
+        line={"color": theme.MUTED},  # In print, a guide keeps its symbol.
+    )
 
 
 def _has_colour(grid: _Grid) -> bool:
