@@ -60,7 +60,10 @@ _CHOSEN_BY_TABLE = {
     "longest_wait": "if downtime is the main measure",
     "faults_over_time": "if downtime is the main measure, and there are faults",
     "request_cost": "to any sweep; it is on the first screen if a cost is the main measure",
-    "gain_map": "if the protocol and two settings other than the load vary",
+    "gain_map": (
+        "if the protocol and two settings other than the load vary; it is on the first screen "
+        "with up to 5 protocols and 12 values per setting"
+    ),
     "price_map": "if `gain_map` does",
     "host_usage": "if two protocols have run with equal settings",
     "placement": "if a run on Ray has stored its placement",

@@ -37,6 +37,9 @@ CARDS = (latency_breakdown, usage_of_hosts)
 _MAP_VALUES_MAX = 12
 """A setting with more values is easier to read along a line than in a map."""
 
+_MAP_PROTOCOLS_MAX = 5
+"""With more protocols, the panels of a map do not fit on a screen."""
+
 
 class FigureChoice(NamedTuple):
     """A figure, and the arguments with which `Results.figure` draws it."""
@@ -61,7 +64,7 @@ class FigureChoice(NamedTuple):
 def leading_map(table: ComparisonTable) -> RatioMap | None:
     """Return the table's map, if the first screen shows it."""
     fits = all(len(table.values(key)) <= _MAP_VALUES_MAX for key in table.keys)
-    return RatioMap.of(table) if fits else None
+    return RatioMap.of(table) if fits and len(table.contenders) <= _MAP_PROTOCOLS_MAX else None
 
 
 def first_figures(sweep: Sweep, table: ComparisonTable) -> list[FigureChoice]:

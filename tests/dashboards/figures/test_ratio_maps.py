@@ -9,6 +9,7 @@ import paxoscope
 from dashboards.app.figure_table import figure_to_table
 from dashboards.export import document, images
 from dashboards.figures.ratio_maps import gain_map, price_map
+from dashboards.figures.selection.choices import leading_map
 from experiments.analysis.sweep import Sweep
 from experiments.errors import InputError
 from tests.support.figure_faults import draw_figure, drawing_page, faults_on_screen_and_paper
@@ -49,6 +50,12 @@ def test_a_map_without_a_conclusive_cell_still_shows_its_numbers(browser: Browse
 def test_each_further_protocol_has_a_panel() -> None:
     figure = gain_map(Sweep(automatic(protocol=["jpaxos", "pigpaxos", "spaxos"])).points)
     assert [each.z[1] for each in figure.select_traces({"type": "heatmap"})] == [[0, 1], [1, 2]]
+
+
+def test_a_map_that_would_not_fit_does_not_lead() -> None:
+    protocols = ["jpaxos", "spaxos", "raft", "sraft", "pigpaxos", "mencius"]
+    for runs in (automatic(protocol=protocols), automatic(replicas=range(3, 16))):
+        assert leading_map(Sweep(runs).table()) is None
 
 
 def test_the_csv_has_the_ratios_and_not_their_colours() -> None:
