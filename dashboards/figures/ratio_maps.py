@@ -4,7 +4,7 @@ Each challenger has a panel. Both figures share one colour scale, so their shade
 A cell's `customdata` is its index in `RatioMap.cells`.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 import pandas as pd
@@ -27,6 +27,7 @@ from experiments.analysis import (
     Question,
     Ratio,
     RatioMap,
+    Row,
     Values,
     Verdict,
 )
@@ -43,7 +44,9 @@ from experiments.text import (
     shorten_apart,
 )
 
+_ONLY = "only"
 _MARK_MEANINGS = {
+    _ONLY: "A cell names a protocol if the other one meets the latency limit at no measured rate.",
     TIE: f"A grey cell ({TIE}) is a tie: the difference is below {TIE_SHARE:.0%}.",
     AT_LEAST: f"{AT_LEAST} marks a lower bound.",
     AT_MOST: f"{AT_MOST} marks an upper bound.",
@@ -113,7 +116,9 @@ def _map_of(points: pd.DataFrame, subject: str, name: str) -> RatioMap:
 class _Cell(NamedTuple):
     challenger: Values
     settings: Mapping[str, Any]
-    ratio: Ratio | None
+    ratio: Ratio | None = None
+    alone: Row | None = None
+    """The only one of the two protocols that meets the latency limit."""
 
 
 _Grid = Sequence[Sequence[_Cell]]
@@ -152,7 +157,7 @@ class _Drawing:
             panel_height=self._panel_height_px(),
             dragmode=False,
         )
-        figure.layout.height += _LINE_HEIGHT * (_most_lines(self._x) - 1)
+        figure.layout.height += _LINE_HEIGHT * (_most_lines(self._x.values()) - 1)
         figure.layout.legend = _LEGEND
         figure.update_annotations(yshift=_HEADING_LIFT)
         figure.layout.shapes = list(self._outlines(figure))
@@ -168,7 +173,10 @@ class _Drawing:
         values = {self._map.x: x, self._map.y: y}
         settings = {key: values[key] for key in self._map.table.keys}
         row = self._map.row(challenger, x, y)
-        return _Cell(challenger, settings, self._map.ratio(row, self._measure) if row else None)
+        if row is None:
+            return _Cell(challenger, settings)
+        alone = self._map.alone_within_limit(row) if self._measure == THROUGHPUT else None
+        return _Cell(challenger, settings, self._map.ratio(row, self._measure), alone)
 
     def _labels(self, key: str, line_length: int) -> dict[Any, str]:
         """Return a distinct label for each value of a setting, in order, as HTML."""
@@ -221,6 +229,9 @@ class _Drawing:
         return self._map.cells.index(cell.settings) if cell.settings in self._map.cells else None
 
     def _text(self, cell: _Cell) -> str:
+        if cell.alone:
+            name = shorten(self._names.contender(cell.alone.contender), _X_LINE_LENGTH)
+            return f"{_ONLY}<br>{figure_text(name)}"
         if cell.ratio is None:
             return MISSING_VALUE
         text = self._texts.ratio(cell.ratio).replace("\N{NO-BREAK SPACE}", "")
@@ -265,7 +276,7 @@ class _Drawing:
 
     def _records(self) -> Iterator[Json]:
         """Yield the rows of the figure's CSV file."""
-        for challenger, settings, ratio in self._cells:
+        for challenger, settings, ratio, _ in self._cells:
             yield {
                 "protocol": self._names.contender(challenger),
                 **settings,
@@ -274,14 +285,16 @@ class _Drawing:
             }
 
     def _panel_height_px(self) -> int:
-        rows_height = len(self._y) * (_LINE_HEIGHT * _most_lines(self._y) + _CELL_PADDING)
+        lines = _most_lines([*self._y.values(), *map(self._text, self._cells)])
+        rows_height = len(self._y) * (_LINE_HEIGHT * lines + _CELL_PADDING)
         title_length = _CHARACTER_WIDTH * len(self._names.heading(self._map.y))
         return max(_PANELS_HEIGHT // len(self._grids), rows_height, title_length)
 
     def _width_min_px(self) -> int:
         """Return the width below which the texts become unreadable. A narrower page scrolls."""
-        column_width = max(round(_CELL_WIDTH_EM * self._font), _label_width(self._x))
-        return _BESIDE_CELLS + _label_width(self._y) + column_width * len(self._x)
+        labels_width = _label_width([*self._x.values(), *map(self._text, self._cells)])
+        column_width = max(round(_CELL_WIDTH_EM * self._font), labels_width)
+        return _BESIDE_CELLS + _label_width(self._y.values()) + column_width * len(self._x)
 
 
 def _swatch(name: str, fill: str, outline_px: int = 0) -> go.Scatter:
@@ -310,10 +323,10 @@ def _box(trace: go.Heatmap, row: int, column: int, inset_share: float = 0) -> Js
     return box
 
 
-def _most_lines(labels: Mapping[Any, str]) -> int:
-    return 1 + max(label.count("<br>") for label in labels.values())
+def _most_lines(labels: Iterable[str]) -> int:
+    return 1 + max(label.count("<br>") for label in labels)
 
 
-def _label_width(labels: Mapping[Any, str]) -> int:
-    lines = (plain_text(line) for label in labels.values() for line in label.split("<br>"))
+def _label_width(labels: Iterable[str]) -> int:
+    lines = (plain_text(line) for label in labels for line in label.split("<br>"))
     return _CHARACTER_WIDTH * max(map(len, lines))

@@ -99,6 +99,12 @@ class RatioMap:
         ratio = self.table.against_protocol(row, measure)
         return ratio if ratio and ratio.has_number and self.number(row, measure) else None
 
+    def alone_within_limit(self, row: Row) -> Row | None:
+        """Return a row or its baseline, if the other meets the latency limit at no rate."""
+        pairs = [(row, row.baseline), (row.baseline, row)] if row.baseline else []
+        alone = (one for one, other in pairs if other.misses_limit and self.number(one, THROUGHPUT))
+        return next(alone, None)
+
     def ratios(self, measure: str) -> list[Compared]:
         """Return the gains or prices of all challengers."""
         ratios = ((row, self.ratio(row, measure)) for row in self.table.rows)

@@ -12,6 +12,7 @@ from dashboards.figures.ratio_maps import gain_map, price_map
 from dashboards.figures.selection.choices import leading_map
 from experiments.analysis.sweep import Sweep
 from experiments.errors import InputError
+from experiments.schema import suite_order
 from tests.support.figure_faults import draw_figure, drawing_page, faults_on_screen_and_paper
 from tests.support.results.folders import write_results
 from tests.support.results.two_settings import GAINS, TOP, automatic
@@ -56,6 +57,14 @@ def test_a_map_that_would_not_fit_does_not_lead() -> None:
     protocols = ["jpaxos", "spaxos", "raft", "sraft", "pigpaxos", "mencius"]
     for runs in (automatic(protocol=protocols), automatic(replicas=range(3, 16))):
         assert leading_map(Sweep(runs).table()) is None
+
+
+def test_a_cell_names_the_only_protocol_that_meets_a_latency_limit() -> None:
+    runs = automatic()
+    suite_order.remember(runs, {"load": "auto", "p99_limit_ms": 15})
+    figure = gain_map(Sweep(runs).points)
+    assert "15 ms" in figure.layout.title.text
+    assert ["JPaxos" in text for text in figure.data[0].text[0]] == [False, True]
 
 
 def test_the_csv_has_the_ratios_and_not_their_colours() -> None:
