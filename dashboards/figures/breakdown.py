@@ -14,7 +14,12 @@ import plotly.graph_objects as go
 
 from dashboards.figures.drawing.curves import Curve, split_into_curves
 from dashboards.figures.drawing.grid import Json, Subplot, draw_grid, height_for_bars, wrapped
-from dashboards.figures.drawing.highest_load import with_drawn_runs, with_loads_in_labels
+from dashboards.figures.drawing.highest_load import (
+    has_one_load,
+    load_notes,
+    with_drawn_runs,
+    with_loads_in_labels,
+)
 from dashboards.figures.drawing.horizontal_bars import (
     end_labels,
     length_axis,
@@ -122,10 +127,12 @@ def latency_breakdown(
         for panel in layout.panels
     ]
     subplots = _subplots(layout.panels, bars, _AXIS_TITLES[requests])
+    printed = replace(layout, tuning="")
     figure = draw_grid(
         latency_breakdown.title,
-        replace(layout, tuning=""),
+        printed,
         subplots,
+        notes=load_notes(printed) if has_one_load(layout) else (),
         marks=_remarks(layout, phases),
         prints_scales=False,
         panel_height=height_for_bars(subplots, _BAR_PIXELS),

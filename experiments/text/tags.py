@@ -85,7 +85,7 @@ def conditions(points: pd.DataFrame) -> list[str]:
     if is_simulated and not points[list(CPU_COSTS)].any(axis=None):
         is_decisive = points[THROUGHPUT].max() >= _CPU_BOUND_RPS
         texts.insert(0 if is_decisive else len(texts), "unlimited CPU")
-    return texts
+    return [*shared.if_set("faults", "slow_hosts", "hosts_down"), *texts]
 
 
 class _SharedSettings:
@@ -120,9 +120,8 @@ class _SharedSettings:
 
 
 def _departures(shared: _SharedSettings) -> Iterator[str]:
-    """Yield what differs from healthy hosts that order writes in memory, with short replies."""
+    """Yield what differs from hosts that order writes in memory, with short replies."""
     asked = shared.asked
-    yield from shared.if_set("faults", "slow_hosts", "hosts_down")
     yield from shared.if_changed("overhead_bytes_per_reply")
     if (asked["service"] == "kv").all() and not asked["kv_trace"].any():
         yield from shared.phrases("kv_get_fraction")

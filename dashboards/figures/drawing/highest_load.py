@@ -15,8 +15,7 @@ from dashboards.figures.drawing.layout import Layout, Panel, View, place_setting
 from experiments.analysis import LOADS
 from experiments.errors import InputError
 from experiments.schema import Point, cell, records_of
-from experiments.text import plain_text, setting_phrase
-from experiments.text.setting_names import load_phrase
+from experiments.text import load_phrase, plain_text, setting_phrase
 
 
 def has_points(points: pd.DataFrame) -> bool:
@@ -55,11 +54,16 @@ def with_drawn_runs(figure: go.Figure, layout: Layout) -> go.Figure:
     return figure.update_layout(meta={**facts_of(figure), "run_ids": run_ids})
 
 
+def has_one_load(layout: Layout) -> bool:
+    """Return whether all points of a layout have the same load."""
+    return len({*map(_load_phrase, records_of(layout.points))}) == 1
+
+
 def load_notes(layout: Layout) -> Iterator[str]:
     """Yield notes on the loads, unless a printed value, a title or the legend states them."""
     if layout.tuning:
         return
-    is_shared = len({*map(_load_phrase, records_of(layout.points))}) == 1
+    is_shared = has_one_load(layout)
     notes = []
     for panel in layout.panels:
         loads = {_load_phrase(curve.records[0]) for curve in panel.curves}
@@ -70,7 +74,12 @@ def load_notes(layout: Layout) -> Iterator[str]:
 
 
 def with_loads_in_labels(layout: Layout) -> Layout:
-    """Add the loads to each panel's labels, unless a printed value, label or name states them."""
+    """Add the loads to each panel's labels, unless a printed value, label or name states them.
+
+    A load that several panels all share is left to `load_notes`, which states it once.
+    """
+    if len(layout.panels) > 1 and has_one_load(layout):
+        return layout
     panels = []
     for panel in layout.panels:
         loads = _unstated_loads(layout, panel)

@@ -145,6 +145,13 @@ def test_the_overload_that_ends_a_curve_gives_way_to_the_rate_before_it() -> Non
     assert set(numbers(highest["title"])) == {"250"}
 
 
+def test_a_rate_that_all_panels_share_is_stated_once() -> None:
+    runs = at_equal_load(sweep_of(replicas=[3, 5]), lambda **_: {100: 10.0})
+    facts = latency_breakdown(runs, phases_of(runs)).layout.meta
+    texts = [*facts["notes"], *(panel["title"] for panel in facts["panels"])]
+    assert numbers(" ".join(texts)) == ["100", "3", "5"]
+
+
 def test_an_unknown_subset_is_rejected(runs: pd.DataFrame) -> None:
     with pytest.raises(InputError, match="slowest"):
         latency_breakdown(runs, phases_of(runs), requests="p99")
