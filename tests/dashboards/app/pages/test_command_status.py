@@ -137,7 +137,7 @@ def test_new_runs_change_neither_the_readers_view_nor_the_current_run(
         figure = page.locator("#current-run .js-plotly-plot").element_handle()
 
         write_results(folder, runs[runs["replicas"] > 3], SUITE)
-        rows = page.locator(".comparison tbody tr:visible")
+        rows = page.locator(".comparison tr:has([data-point]):visible")
         expect(rows).to_have_count(4)
         rows.last.locator("summary").click()
         expect(rows).to_have_count(4 + 2)

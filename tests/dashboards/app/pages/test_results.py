@@ -41,7 +41,7 @@ def test_a_reader_chooses_the_subject_and_the_measure_and_exports_that_table(
     write_results(tmp_path / "one", runs)
     with open_site(browser, tmp_path) as site:
         page = site.open("/")
-        rows = page.locator(".comparison tbody tr:visible")
+        rows = page.locator(".comparison tr:has([data-point]):visible")
         expect(rows).to_have_count(4)
         rows.first.locator("summary").click()
         expect(rows).to_have_count(4 + 3)
