@@ -10,6 +10,7 @@ from experiments.runner.plan import Forecast
 from experiments.runner.planning.rates import CURVE_SHARES
 from experiments.runner.progress.suite_estimate import forecast_of
 from experiments.runner.progress.time_estimate import still_progress
+from experiments.runner.search.rate_search import PROBES_MEAN
 from experiments.suite import RunConfig, RunSpec, Suite
 from experiments.text import format_duration
 
@@ -58,12 +59,16 @@ def count_runs(suite: Suite) -> int:
 
 
 def count_loads(suite: Suite) -> int:
-    """Return the maximum number of loads per point. Only a search chooses several."""
+    """Return the maximum number of loads per point. Only a search chooses several.
+
+    The probes for a p99 limit have no maximum, so they count with their mean.
+    """
     if suite.load:
         automatic_rates = 1
         if is_whole_curve(suite):  # Shares of the lowest peak, and of a faster protocol's own.
             automatic_rates += len(CURVE_SHARES) * min(2, without_loads(suite).point_count)
-        return 1 + max(given or automatic_rates for given in _given_rates(suite))
+        probes = PROBES_MEAN if suite.p99_limit_ms else 0
+        return 1 + probes + max(given or automatic_rates for given in _given_rates(suite))
     has_clients = "clients" in suite.base or "clients" in suite.axes
     if not suite.peak or has_clients or suite.base.get("faults"):
         return 1

@@ -55,3 +55,9 @@ def test_a_correction_takes_time_but_adds_no_run() -> None:
     forecast = count.without_corrections(plan.forecast())
     assert [(each.runs, each.likely_runs) for each in forecast] == [(0, 1), (1, 0)]
     assert [count.add(run, plan) for run in runs] == [False, True]
+
+
+def test_the_form_and_the_dry_run_expect_the_same_probes_for_a_p99_limit() -> None:
+    base = {"backend": "simulation", "profile": "ethernet-10mbit"}
+    suite = Suite(name="one", load="auto", p99_limit_ms=50.0, base={**base})
+    assert size.count_runs(suite) == still_progress(forecast_of(suite)).runs
