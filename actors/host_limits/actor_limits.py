@@ -92,6 +92,7 @@ class ActorLimits:
         """CPU time used so far."""
         self._bytes_out = self._bytes_in = self._sync_s = self._write_s = 0.0
         self._at_full_speed = config
+        self._fast_links: dict[ReplicaId, float] = {}
         self._resources = resources
         self._timer = timer
         self._reply_uplink_queue = ClientQueue(
@@ -134,13 +135,18 @@ class ActorLimits:
         self._set_limits(config)
 
     def set_speeds(self, host: ReplicaId, speeds: HostSpeeds) -> None:
-        """Apply the limits of this actor's `host`, and pace what it sends to slow hosts."""
+        """Apply the limits of this actor's `host`, and pace what it sends to slower hosts."""
         config = self._at_full_speed
-        self._set_limits(config.at_speeds(speeds.get(host, FULL_SPEEDS)))
+        own = speeds.get(host, FULL_SPEEDS)
+        self._set_limits(config.at_speeds(own))
+        self._fast_links = {peer: each.link for peer, each in speeds.items() if each.link > 1}
         regions = parse(config.regions)
         paths = {}
-        for peer in speeds.keys() - {host}:
-            limits = config.at_speeds(speeds[peer])
+        for peer in range(config.replicas):
+            of_peer = speeds.get(peer, FULL_SPEEDS)
+            if peer == host or not (of_peer.lags(FULL_SPEEDS) or of_peer.lags(own)):
+                continue
+            limits = config.at_speeds(of_peer)
             rate_mbit_s = limits.ingress_mbit_s or limits.egress_mbit_s
             round_trip_s = 2 * (self.delay_s + regions.delay_ms(host, peer) / 1e3)
             # Between hosts, only replicas receive.
@@ -237,6 +243,7 @@ class ActorLimits:
     def receive(
         self,
         now: float,
+        sender: ReplicaId,
         sizes: Sequence[int],
         requests: Sequence[int] = (),
         *,
@@ -244,11 +251,12 @@ class ActorLimits:
     ) -> Iterator[Chunk]:
         """Yield the chunks in which messages of another host arrive.
 
-        The arguments are as for `send`. Pass each chunk to `process` at its time of arrival.
+        The other arguments are as for `send`. Pass each chunk to `process` at its time of arrival.
         """
         total_wire_bytes, _, _ = self._frame_cost(sum(sizes), len(sizes), requests)
         # Receiving overlaps sending, so it began one transmission time ago.
-        began_at = now - self._resources.transmission_s(total_wire_bytes)
+        speedup = self._fast_links.get(sender, 1.0)
+        began_at = now - self._resources.transmission_s(total_wire_bytes) / speedup
         for positions, message_count, framed_bytes in _split_into_chunks(sizes):
             wire_bytes, ack_bytes, cpu_s = self._frame_cost(
                 framed_bytes, message_count, requests[positions]

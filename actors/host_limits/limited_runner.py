@@ -216,7 +216,9 @@ class LimitedNodeRunner(NodeRunner):
         else:
             queue = self._urgent_arriving if is_urgent else self._arriving
             requests = list(map(carried_requests, messages)) if self.limits.counts_requests else ()
-            for chunk in self.limits.receive(now, sizes, requests, is_urgent=is_urgent):
+            for chunk in self.limits.receive(
+                now, sender.number, sizes, requests, is_urgent=is_urgent
+            ):
                 queue.put(chunk.at, 0, partial(on_chunk_arrived, chunk))
         # Last, because malformed messages raise an exception above, and must not count.
         self._arriving_bytes[is_request] += sum(sizes)

@@ -304,10 +304,10 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
     ] = 3
     slow_hosts: Annotated[
         str,
-        Label("Slow hosts", "{value}"),
+        Label("Host speeds", "{value}"),
         Meta(
-            description="hosts whose cpu, link or disk runs below full speed, such as "
-            "follower link 25%; empty = none",
+            description="hosts with a slower or faster cpu, link or disk, such as "
+            "follower link 25% or leader link 400%; empty = equal hosts",
         ),
         Trait.CAPACITY,
     ] = ""

@@ -523,8 +523,9 @@ class HostSimulator(Simulator):
         requests = _requests_in(bundle.messages) if limits.counts_requests else ()
         if not sizes:  # The end of a connection queues like one message of 0 bytes.
             sizes = [0]
+        sender = bundle.port.process.address.number
         # A large bundle passes the interface in chunks. Each takes the CPU once it has arrived.
-        for chunk in limits.receive(self.now, sizes, requests, is_urgent=bundle.is_urgent):
+        for chunk in limits.receive(self.now, sender, sizes, requests, is_urgent=bundle.is_urgent):
             if chunk.at > self.now:
                 self._plan(
                     chunk.at, self._itself, self._reserve_cpu_for_chunk, limits, bundle, chunk

@@ -27,8 +27,8 @@ from experiments.text import measure_text
 PANELS = {"throughput_rps": "Throughput (requests/s)", "latency_ms_mean": "Mean latency (ms)"}
 
 
-def has_slow_hosts(points: pd.DataFrame) -> bool:
-    """Return whether the settings of any point slow a host down."""
+def has_unequal_hosts(points: pd.DataFrame) -> bool:
+    """Return whether the settings of any point make a host slower or faster."""
     return bool(points["slow_hosts"].any())
 
 
@@ -36,7 +36,7 @@ def has_slow_hosts(points: pd.DataFrame) -> bool:
     "Throughput and latency per serving host",
     "Clients are grouped by the host that serves them. Latency includes pending requests.",
     caption="Throughput and mean latency per serving host.",
-    applies_to=has_slow_hosts,
+    applies_to=has_unequal_hosts,
 )
 def service_by_host(
     runs: pd.DataFrame, counters: pd.DataFrame, view: View = AUTOMATIC

@@ -37,7 +37,7 @@ from actors.protocols.request_batch import (
     U32,
     RequestBatch,
 )
-from actors.protocols.speeds import FULL_SPEEDS
+from actors.protocols.speeds import FULL_SPEEDS, top_speeds
 from actors.protocols.types import ReplicaId, describe_error
 from actors.services.registry import SERVICES
 from actors.systems.registry import SYSTEMS, find_protocol
@@ -134,6 +134,8 @@ _EXECUTION = UsagePerRequest._fields.index("execution_s")
 
 def capacity(config: WorkloadConfig) -> Capacity:
     """Return the capacity of a configuration. Raise InputError if a user's code fails."""
+    # Every host gets the top speeds, and all but the fastest then count as slow.
+    config = config.at_speeds(top_speeds(config.host_speeds()))
     hosts = usage_per_host(config)
     if not hosts:
         return Capacity(np.inf, Bottleneck())
@@ -160,6 +162,7 @@ def _capacities_with_slow_hosts(config: WorkloadConfig) -> Iterator[Capacity]:
     """Yield what each slow host allows if no replica falls behind, and what all allow together.
 
     The clients of a slow host send less, so at best the other hosts take over all movable work.
+    `config` has the limits of a host at the `top_speeds`.
     """
     slow_hosts = config.host_speeds()
     speeds = [slow_hosts.get(host, FULL_SPEEDS) for host in range(config.replicas)]
@@ -171,17 +174,27 @@ def _capacities_with_slow_hosts(config: WorkloadConfig) -> Iterator[Capacity]:
     unavoidable = _usage_of_all_hosts(config, serves_clients=False)
     total = _rates_rps(config, UsagePerRequest(*by_host.sum(axis=0).tolist()))
     for resource, name in SPEED_OF_RESOURCE.items():
-        shares = [getattr(each, name) for each in speeds]
+        top_speed = getattr(top_speeds(slow_hosts), name)
+        shares = [getattr(each, name) / top_speed for each in speeds]
         for host, share in enumerate(shares):
             if share < 1:
                 own_work = with_syncs if host in awaited else unavoidable
                 # A host receives each request, whether from its own client or from another host.
                 usage = by_host if resource is Cause.DOWNLINK else own_work
                 rates_rps = _rates_rps(config, UsagePerRequest(*usage[host].tolist()))
-                bottleneck = Bottleneck(resource, Place.SLOW_HOST, host=host)
+                bottleneck = _at_host(config, resource, host, getattr(speeds[host], name))
                 yield Capacity(share * rates_rps[resource], bottleneck)
         if min(shares) < 1:
             yield Capacity(sum(shares) * total[resource], Bottleneck(resource, Place.EVERY_HOST))
+
+
+def _at_host(config: WorkloadConfig, resource: Cause, host: ReplicaId, speed: float) -> Bottleneck:
+    """Return a host's resource as a bottleneck. A host that is not slowed is named by its role."""
+    if speed < 1:
+        return Bottleneck(resource, Place.SLOW_HOST, host=host)
+    if config.group_count > 1:
+        return Bottleneck(resource, Place.BUSIEST_HOST)
+    return Bottleneck(resource, Place.LEADER if host == LEADER else Place.FOLLOWER)
 
 
 def _awaited_disks(config: WorkloadConfig, speeds: Sequence[float]) -> list[ReplicaId]:

@@ -12,8 +12,10 @@ def slow_host_conflicts(config: WorkloadConfig, faults: str) -> Iterator[tuple[s
     for who, slowdown in parse_slow_hosts(config.slow_hosts):
         if isinstance(who, int) and who >= config.replicas:
             yield "slow_hosts", f"must name hosts from 0 to {config.replicas - 1}"
-        elif who == "follower" and config.replicas == 1:
+        elif who in ("follower", "followers") and config.replicas == 1:
             yield "slow_hosts", "must name the leader, because a single host has no follower"
+        elif slowdown.percent > 100 and not config.is_modelled:
+            yield "slow_hosts", "needs modelled hosts above 100%, such as profile = srds12"
         elif lack := _lack_of(config, slowdown.resource):
             yield "slow_hosts", lack
     if config.slow_hosts and config.hosts_down:

@@ -78,7 +78,7 @@ QUESTIONS = (
         asides=[tuning.reads_and_writes],
     ),
     FigureQuestion(
-        "What does a slow host cost its own clients?",
+        "How does a host's speed affect its own clients?",
         figures=[service_by_host],
     ),
 )

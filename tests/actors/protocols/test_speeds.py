@@ -15,7 +15,7 @@ def test_a_slow_host_has_one_spelling(text: str) -> None:
 
 
 @pytest.mark.parametrize(
-    "text", ["2", "2 link", "2 link 0.25", "2 ram 5%", "2 cpu 0%", "0 cpu 101%"]
+    "text", ["2", "2 link", "2 link 0.25", "2 ram 5%", "2 cpu 0%", "0 cpu 10001%"]
 )
 def test_anything_else_is_refused(text: str) -> None:
     with pytest.raises(ValueError, match="must be"):
@@ -34,3 +34,10 @@ def test_only_the_named_resources_of_the_named_hosts_are_slower() -> None:
 def test_leader_and_follower_mean_the_initial_roles() -> None:
     config = Config(slow_hosts="leader cpu 50%; follower link 50%; 1 link 100%")
     assert config.host_speeds(leader=2) == {2: Speeds(cpu=0.5), 0: Speeds(link=0.5)}
+
+
+def test_a_fast_leader_equals_slow_followers_on_faster_links() -> None:
+    fast = Config(egress_mbit_s=10, slow_hosts="leader link 400%")
+    slow = Config(egress_mbit_s=40, slow_hosts="followers link 25%")
+    for config in (fast, slow):
+        assert [config.limits_of(host).egress_mbit_s for host in range(3)] == [40, 10, 10]

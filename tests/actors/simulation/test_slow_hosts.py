@@ -144,3 +144,31 @@ def test_a_slow_disk_that_every_decision_needs_is_bound_by_its_syncs(slow_hosts:
     run = row(point(**RUN | unbatched, crash_model="full", disk_sync_ms=4, slow_hosts=slow_hosts))
     assert run["capacity_rps"] == pytest.approx(1 / 0.016)
     assert run["throughput_rps"] == pytest.approx(1 / 0.016, rel=0.05)
+
+
+@pytest.mark.sampled(every=2)
+@pytest.mark.parametrize(
+    ("settings", "expected_rps", "limit"),
+    [
+        ({"slow_hosts": "leader link 150%"}, 750, "uplink of the leader"),
+        ({"slow_hosts": "follower link 400%"}, 500, "uplink of the leader"),
+        ({"slow_hosts": "leader link 400%"}, 1000, "downlink of a follower"),
+        (
+            {"slow_hosts": "leader cpu 200%", "cpu_us_per_client_request": 5000},
+            400,
+            "CPU of the leader",
+        ),
+    ],
+)
+def test_a_fast_host_helps_until_another_limits(settings, expected_rps: float, limit: str) -> None:
+    run = row(point(**RUN | settings))
+    assert run["throughput_rps"] == pytest.approx(expected_rps, rel=0.04)
+    assert run["capacity_rps"] == pytest.approx(expected_rps, rel=0.03)
+    assert (bottleneck_name(run), run["safety"]) == (limit, "ok")
+
+
+def test_a_fast_leaders_proposal_still_takes_the_time_of_a_followers_link() -> None:
+    run = row(point(**RUN | {"clients": 1, "duration_s": 0.2}, slow_hosts="leader link 1000%"))
+    to_leader_ms, to_follower_ms, delays_ms = 0.1, 1.0, 0.4
+    expected_ms = to_leader_ms + to_follower_ms + delays_ms
+    assert run["latency_ms_mean"] == pytest.approx(expected_ms, rel=0.05)

@@ -17,6 +17,7 @@ LINK = {"egress_mbit_s": 10.0, "network_delay_ms": 1.0}
         ("slow_hosts", LINK | {"slow_hosts": "1 cpu 50%"}),
         ("slow_hosts", {"slow_hosts": "1 link 50%", "cpu_us_per_message": 1.0}),
         ("slow_hosts", {"slow_hosts": "1 disk 50%", "crash_model": "full"}),
+        ("slow_hosts", {"slow_hosts": "leader link 200%"}),
         ("faults", LINK | {"faults": "1 limit host 1 cpu to 50%"}),
         ("lagging_replicas", {"protocol": "etcd", "service": "kv", "lagging_replicas": "wait"}),
     ],
