@@ -361,7 +361,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
     ] = "null"
     accept_to: Annotated[
         AcceptTo,
-        Label("Vote recipients", "votes to {value}"),
+        Label("Vote recipients"),
         Meta(description="who receives Accept (phase 2b): all replicas, or the leader"),
         Trait.CAPACITY | Trait.TUNED | Trait.SHOWN,
         Needs.REPLICATION | Needs.PEERS,
@@ -747,10 +747,10 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     ] = 2000.0
     hosts_down: Annotated[
         str,
-        Label("Hosts down"),
+        Label("Hosts down", "{value} down"),
         Meta(
-            description="hosts that have crashed well before the load begins, such as 3 4; empty = "
-            "none (simulator only)"
+            description="host numbers (from 0, not a count) that are down before the load begins, "
+            "such as 3 4; empty = none (simulator only)"
         ),
     ] = ""
     kv_keys: Annotated[

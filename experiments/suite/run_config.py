@@ -336,6 +336,7 @@ def read_setting(key: str, value: object) -> Value:
 _VALUES_OF_LABELS: Mapping[str, Mapping[str, Value]] = {
     "arrival_rate_rps": {"closed loop": 0.0},
     "protocol_options": {"default options": ""},
+    "hosts_down": {"all hosts up": ""},
     "groups": {"one per host": 0},
     "hot_host_fraction": {"even": 0.0, "evenly spread": 0.0},
 }
@@ -400,9 +401,9 @@ def _normal_form(key: str, value: Value) -> Value:
 
 def _normal_hosts(text: str) -> str:
     """Return the numbers of some hosts in their order, between spaces; raise ValueError."""
-    numbers = plain(text).replace(",", " ").split()
+    numbers = re.sub(r"^hosts? (?=\d)|,| and ", " ", plain(text)).split()
     if not all(number.isdecimal() for number in numbers):
-        raise ValueError("must be the numbers of hosts, such as 3 4")
+        raise ValueError("must be host numbers from 0, such as 3 4")
     return " ".join(map(str, sorted({int(number) for number in numbers})))
 
 

@@ -29,7 +29,7 @@ from experiments.schema.points import FOLDER
 from experiments.text.curve_sentences import limit_phrase
 from experiments.text.names import Names
 from experiments.text.numbers import cell_text, marked, measure_name, ratio_text
-from experiments.text.setting_names import load_phrase
+from experiments.text.setting_names import load_phrase, step_phrase
 
 _PREPOSITIONS = {"replicas": "on", REGION: "in", "arrival_rate_rps": "at", "backend": ""}
 
@@ -114,7 +114,7 @@ class _Writer:
         row, ratio = form.changes[0]
         assert row.origin is not None
         name = measure_name(ratio.cell.measure)
-        step = f"going from {self._value(row.origin)} to {self._again(row)}"
+        step = f"going {step_phrase(self._value(row.origin), self._again(row))}"
         if self._is_change(self._subject):
             step = self._change
         if form.is_tie:

@@ -66,4 +66,4 @@ def _step(key: str, runs: pd.DataFrame, sides: Sequence[pd.DataFrame]) -> str:
             start = texts[before].removesuffix(shared_unit(key, [*texts.values()]))
         else:
             end = texts[after]
-    return f"from {start} to {end}"
+    return setting_names.step_phrase(start, end)

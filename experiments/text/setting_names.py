@@ -10,7 +10,7 @@ from typing import Any
 
 import pandas as pd
 
-from actors.notation.formatting import format_value
+from actors.notation.formatting import format_value, listed
 from actors.protocols.speeds import parse_slow_hosts
 from actors.protocols.traits import Label
 from actors.simulation.host_simulator import DISK_SYNC_MAX_S
@@ -45,6 +45,7 @@ _SPECIAL_VALUES: Mapping[tuple[str, Any], str] = {
     ("disk", "none"): "no modelled disk",
     ("disk_mb_s", 0): "unlimited disk",
     ("egress_mbit_s", 0): "unlimited uplink",
+    ("hosts_down", ""): "all hosts up",
     ("hot_host_fraction", 0): "evenly spread",
     ("ingress_mbit_s", 0): "unlimited downlink",
     ("own_files", ""): "latest code",
@@ -56,6 +57,12 @@ _SPECIAL_VALUES: Mapping[tuple[str, Any], str] = {
     ("workload", "none"): "no named workload",
 }
 """These values have the same text with and without a heading."""
+
+_OWN_PHRASES = {
+    ("accept_to", "all"): "broadcast votes",
+    ("accept_to", "leader"): "leader-only votes",
+}
+"""The phrases that no template gives."""
 
 _TITLE_LENGTH_MAX = 48
 
@@ -129,6 +136,8 @@ def setting_phrases(
     for value, text in value_texts(key, values, points).items():
         if (key, value) in _SPECIAL_VALUES:
             result[value] = text
+        elif (key, value) in _OWN_PHRASES:
+            result[value] = _OWN_PHRASES[key, value]
         elif value in (CHOSEN, AUTO) and key != "case":
             result[value] = f"{words['noun']} {text}"
         else:
@@ -142,6 +151,13 @@ def setting_phrase(key: str, value: Any, services: Iterable[str] = ()) -> str:
     if (key, value) == ("clients", AUTO):
         value = CHOSEN
     return setting_phrases(key, [value], services)[value]
+
+
+def step_phrase(start: str, end: str) -> str:
+    """Return "from `start` to `end`", with quotes if their own words would blur where each ends."""
+    if any(word in ("from", "to") or word.endswith(",") for word in f"{start} {end}".split()):
+        return f'from "{start}" to "{end}"'
+    return f"from {start} to {end}"
 
 
 def load_phrase(row: RunOrPoint) -> str:
@@ -206,16 +222,20 @@ def _number_text(key: str, value: float) -> str:
 def _name_text(key: str, value: str) -> str:
     match key:
         case "protocol":
-            return protocol_name(value)
+            text = protocol_name(value)
+        case "hosts_down":
+            text = f"{'hosts' if ' ' in value else 'host'} {listed(format_value(value).split())}"
         case "reads_from" | "lagging_replicas":
-            return (READS | _LAGGING_REPLICAS).get(value, value)
+            text = (READS | _LAGGING_REPLICAS).get(value, value)
         case "region":
-            return place_name(value)
+            text = place_name(value)
         case "tuned":
-            return "tuned for the peak"
+            text = "tuned for the peak"
         case "workload":
-            return value.upper().replace("-", " ")
-    return format_value(value)
+            text = value.upper().replace("-", " ")
+        case _:
+            text = format_value(value)
+    return text
 
 
 def _bytes_text(size: float) -> str:

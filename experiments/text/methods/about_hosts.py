@@ -26,6 +26,7 @@ from experiments.text.fault_descriptions import describe_faults
 from experiments.text.methods.clauses import for_each, protocol_names
 from experiments.text.methods.setup import regions_of_clients
 from experiments.text.places import place_name
+from experiments.text.setting_names import setting_phrases
 
 _CPU_COSTS = settings_with(Trait.CPU_COST)
 _BYTE_COSTS = [key for key in settings_with(Trait.OVERHEAD) if key not in _CPU_COSTS]
@@ -38,7 +39,7 @@ _TRANSPORTS = {"sockets": "sockets", "tcp": "TCP", "ray": "Ray actor calls"}
 DESCRIBED = (
     *("backend", "transport", "dilation", "profile", "regions", "crash_model", "faults"),
     *("network_delay_ms", "jitter_ms", "loss_fraction", "modelled_cores", "execution_threads"),
-    *("disk", "disk_sync_ms", "disk_mb_s"),
+    *("disk", "disk_sync_ms", "disk_mb_s", "slow_hosts", "hosts_down"),
     *(*_LINKS, *_CPU_COSTS, *_BYTE_COSTS, *_TIMEOUTS),
 )
 """The settings that these sentences describe, so that the methods need not list them."""
@@ -223,6 +224,14 @@ def _storage_clause(runs: pd.DataFrame) -> str:
     elif runs["backend"].iloc[0] == "simulation":
         disk = "a modelled disk that took 0 to 2 ms per sync (uniformly distributed) at any size"
     return f"replicas synced every promise and vote, with group commit, to {disk}"
+
+
+def unequal_hosts(runs: pd.DataFrame) -> Iterator[str]:
+    """Describe the hosts that were slower, faster or down from the start."""
+    for key in ("slow_hosts", "hosts_down"):
+        if runs[key].any():
+            phrases = setting_phrases(key, sorted(runs[key].unique())).values()
+            yield f"We ran {listed(f'with {phrase}' for phrase in phrases)}."
 
 
 def faults(runs: pd.DataFrame) -> Iterator[str]:

@@ -156,6 +156,7 @@ SUBJECTS: Sequence[Callable[[pd.DataFrame], Iterator[str]]] = (
     about_hosts.network,
     about_hosts.cpu,
     about_hosts.storage,
+    about_hosts.unequal_hosts,
     about_hosts.faults,
     about_hosts.timeouts,
     _former_elections,

@@ -21,6 +21,8 @@ from tests.properties.drawn import FAULTS
         ("loss_fraction", 0.001, "0.1%"),
         ("egress_mbit_s", 2500.0, "2.5 Gbit/s"),
         ("cpu_us_per_executed_request", 10.0, "10 µs"),
+        ("hosts_down", "4", "host 4"),
+        ("hosts_down", "3 4", "hosts 3 and 4"),
         ("faults", "", "no fault"),
         ("faults", "2 kill host leader; +1 restart it", "leader crashes"),
     ],
