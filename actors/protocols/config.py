@@ -61,7 +61,12 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
     ingress_mbit_s: Annotated[
         float,
         Label("Downlink", "{value} downlinks"),
-        Meta(ge=0, le=1e6, description="downlink bandwidth per host, in Mbit/s; 0 = no limit"),
+        Meta(
+            ge=0,
+            le=1e6,
+            description="downlink bandwidth per host, in Mbit/s; 0 = no limit; "
+            "in a suite, uplink = the same as egress_mbit_s",
+        ),
     ] = 0.0
     network_delay_ms: Annotated[
         Milliseconds,
@@ -100,7 +105,7 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
     overhead_bytes_per_reply: Annotated[
         float,
         Label("Overhead per reply"),
-        Meta(ge=0, le=1e6, description="extra bytes per reply"),
+        Meta(ge=0, le=1e6, description="extra bytes per reply, which model the reply size"),
         Trait.OVERHEAD,
         MethodsPhrase("{} bytes per reply"),
         Needs.LIMITED_HOSTS,

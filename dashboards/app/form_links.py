@@ -15,7 +15,7 @@ from dash import Dash
 from flask import current_app, has_app_context
 
 from dashboards.app import activity, prefix
-from dashboards.app.form import destination, loads, origins, size
+from dashboards.app.form import destination, link_rate, loads, origins, size
 from dashboards.app.form.fields import CASES, DESCRIPTION, FIELDS, NAME, Entry, entry_of
 from dashboards.app.form.loads import LOAD
 from dashboards.app.form.origins import Origin
@@ -135,7 +135,7 @@ def curve_path(results: ResultIndex, folder: str, run: Mapping[str, object]) -> 
         return ""
     suite, case = origin.suite, str(run[CASES])
     fixed = {
-        key: [value for value in axis if value == run.get(key)]
+        link_rate.field_of(key, suite): [value for value in axis if value == run.get(key)]
         for key, axis in suite.axes.items()
         if key not in ("protocol", *loads.KEYS, *suite.cases.get(case, {}))
     }

@@ -170,7 +170,7 @@ def _setting_column(
     key: str, values: Sequence[Any], table: ComparisonTable
 ) -> tuple[str, Sequence[object]]:
     """Return a setting's title and cells: plain numbers if all have a scale, or else text."""
-    heading = setting_heading(key, table.points["service"])
+    heading = setting_heading(key, table.points["service"], table.points)
     unused = unused_lengths(key, table.points)
     if not unused and all(is_quantity(key, value) for value in values):
         unit = unit_label(key)

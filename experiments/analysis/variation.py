@@ -18,6 +18,7 @@ from experiments.schema.points import (
     FOLDER,
     POINT,
     has_derived_default,
+    has_symmetric_links,
     is_default,
     varying_settings,
     without_plans,
@@ -25,6 +26,7 @@ from experiments.schema.points import (
 from experiments.storage.store import CONFIGURATION_COLUMNS
 from experiments.suite import SHOWN_CHOICES
 from experiments.suite.derived import DERIVED
+from experiments.suite.links import DOWNLINK
 from experiments.suite.revisions import former_leaders
 from experiments.suite.run_config import IMPLIED, NAMES, WINDOWS
 
@@ -143,6 +145,8 @@ def only_follows(table: pd.DataFrame, key: str) -> bool:
     """Return whether a setting has, in every row, the value that the other settings imply."""
     if key == "execution_threads":
         return executes_on_all_cores(table)
+    if key == DOWNLINK:
+        return has_symmetric_links(table)
     return key in DERIVED and bool(has_derived_default(table, key).all())
 
 

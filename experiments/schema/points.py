@@ -8,6 +8,7 @@ from numpy.typing import NDArray
 
 from experiments.suite.defaults import defaults_ever
 from experiments.suite.derived import DERIVED, SOURCES, derived_defaults
+from experiments.suite.links import DOWNLINK, UPLINK
 from experiments.suite.run_config import PLANNABLE, RunConfig
 
 # Tables of runs have few rows and many columns of text. Arrow makes access to them slower.
@@ -74,3 +75,8 @@ def has_derived_default(table: pd.DataFrame, key: str) -> NDArray[np.bool_]:
 def is_default(value: object, key: str, implied: Mapping[str, object]) -> bool:
     """Return whether a value is the `implied` one or, without one, any release's default."""
     return value == implied[key] if key in implied else value in defaults_ever(key)
+
+
+def has_symmetric_links(table: pd.DataFrame) -> bool:
+    """Return whether each row has one rate in both directions. The uplink then stands for both."""
+    return UPLINK in table and DOWNLINK in table and bool((table[UPLINK] == table[DOWNLINK]).all())

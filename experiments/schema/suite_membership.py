@@ -20,6 +20,7 @@ from experiments.schema.rows import runs_in
 from experiments.suite import AUTO, Suite
 from experiments.suite.defaults import default_settings
 from experiments.suite.derived import DERIVED, SOURCES
+from experiments.suite.links import AS_UPLINK, DOWNLINK, UPLINK
 from experiments.suite.revisions import FORMER_SOURCES, former_values
 from experiments.suite.run_config import NAMES, WINDOWS, config_of, has_peak
 
@@ -55,6 +56,8 @@ def _has_any(
     runs: pd.DataFrame, key: str, values: Sequence[object], suite: Suite
 ) -> "pd.Series[bool]":
     """Return which runs have one of the values. A derived default replaces the global one."""
+    if key == DOWNLINK and AS_UPLINK in values:
+        return runs[key].isin(values) | (runs[key] == runs[UPLINK])
     default = default_settings(revision=suite.revision).get(key)
     if key not in DERIVED or AUTO not in values or default not in values:
         return runs[key].isin(values)

@@ -17,6 +17,7 @@ from msgspec.structs import asdict, replace
 
 from actors.systems.registry import find_protocol, is_system
 from experiments.suite.derived import FOLLOWERS, SOURCES, derived_defaults, followers_of
+from experiments.suite.links import with_tied_downlink
 from experiments.suite.revisions import REVISION, Revision, former_values, revision_of
 from experiments.suite.run_config import (
     WINDOW_ERROR_MAX,
@@ -223,7 +224,7 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     def _configure_point(self, case: str, settings: dict[str, Value]) -> RunConfig:
         """Return the given settings of a point, with the defaults that apply in this suite."""
         # A name such as a `profile` implies other settings. Those that are given take precedence.
-        stated = implied(settings) | settings | {"case": case}
+        stated = with_tied_downlink(implied(settings) | settings | {"case": case})
         rules = self.rules
         config = msgspec.convert({**rules.defaults, **stated}, RunConfig)
         config = _with_derived_defaults(config, rules.derived - stated.keys())

@@ -9,6 +9,7 @@ keys.
 between its settings, so that no error is found only after the first runs.
 """
 
+import logging
 import math
 import shlex
 from collections.abc import Iterable, Mapping, Sequence
@@ -31,6 +32,8 @@ from experiments.suite.definition import (
     Survey,
     without_keys,
 )
+from experiments.suite.lengths import ROUNDING_NOTE, rounded_up_s
+from experiments.suite.links import AS_UPLINK, is_tie
 from experiments.suite.overrides import Overrides, as_list, from_texts
 from experiments.suite.ranges import is_range, with_ranges_expanded
 from experiments.suite.revisions import REVISION, unless_stated, upgraded
@@ -45,6 +48,8 @@ from experiments.suite.run_config import (
 )
 from experiments.suite.toml_text import decode, read_toml
 from experiments.suite.value_lists import with_commas_restored
+
+_log = logging.getLogger(__name__)
 
 RUNS_MAX = 100_000
 
@@ -201,20 +206,36 @@ def replaced_load_key(overrides: Mapping[str, object]) -> Literal["load", "clien
 
 def _check_axes(settings: Mapping[str, Any]) -> dict[str, list[Value]]:
     """Return the settings that have a list of values, in their normal form. Raise InputError."""
-    axes = {
-        key: [check_setting(key, value) for value in values]
+    return {
+        key: _check_axis(key, values)
         for key, values in settings.items()
         if isinstance(values, list)
     }
-    for key, values in axes.items():
-        has_duplicates = len(set(values)) < len(values)
-        if has_duplicates or not values:
-            raise InputError(f"{key} = {values}: must be different values, at least one")
-    return axes
+
+
+def _check_axis(key: str, written: Sequence[object]) -> list[Value]:
+    values = [_check_value(key, each) for each in written]
+    if any(rounded_up_s(key, each) for each in written):  # Rounding may have made some equal.
+        return list(dict.fromkeys(values))
+    has_duplicates = len(set(values)) < len(values)
+    if has_duplicates or not values:
+        raise InputError(f"{key} = {values}: must be different values, at least one")
+    return values
 
 
 def _check_settings(settings: Mapping[str, Any]) -> dict[str, Value]:
-    return {key: check_setting(key, value) for key, value in settings.items()}
+    return {key: _check_value(key, value) for key, value in settings.items()}
+
+
+def _check_value(key: str, written: object) -> Value:
+    """Like `check_setting`, but with the tied downlinks and the rounded lengths of a suite."""
+    if is_tie(key, written):
+        return AS_UPLINK
+    rounded_s = rounded_up_s(key, written)
+    value = check_setting(key, rounded_s or written)
+    if rounded_s:
+        _log.warning("%s = %s is %s: %s", key, written, ROUNDING_NOTE, value)
+    return value
 
 
 def _check_number_of_runs(suite: Suite) -> None:

@@ -14,9 +14,9 @@ import msgspec
 import tomli_w
 
 from actors.host_limits.profiles import PROFILES
-from actors.notation.spelling import did_you_mean
 from actors.operating_system import expand_home
 from actors.protocols.config import HostLimits
+from experiments.suite.synonyms import meant_setting
 from experiments.suite.toml_text import read_toml
 
 SUFFIX = ".toml"
@@ -94,7 +94,7 @@ def _check_profile(name: str, values: dict[str, Any]) -> Profile:
     """Return the profile with these limits, which may be written as text. Raise ValueError."""
     for key in values:
         if key not in (*LIMITS, _ERROR_KEY):
-            hint = did_you_mean(key, LIMITS) or "; `paxoscope list settings` lists the limits"
+            hint = meant_setting(key, LIMITS) or "; `paxoscope list settings` lists the limits"
             raise ValueError(f"{key} is not a host limit{hint}")
     try:
         error_percent = msgspec.convert(values.pop(_ERROR_KEY, None), float | None, strict=False)

@@ -43,8 +43,10 @@ from experiments.errors import InputError
 from experiments.suite import profile_file, region_file, ycsb_file
 from experiments.suite.foreign_lists import as_sweep
 from experiments.suite.group_conflicts import group_conflicts
+from experiments.suite.lengths import BINNED, is_whole_bins
 from experiments.suite.revisions import BEFORE_PLANNED, former_values, identifying_options
 from experiments.suite.slow_host_conflicts import slow_host_conflicts
+from experiments.suite.synonyms import meant_setting
 from experiments.suite.system_conflicts import system_conflicts
 
 SEEDS = 1 << 63
@@ -307,7 +309,7 @@ def in_range(key: str, value: Value) -> Value:
 def check_setting(key: str, value: object) -> Value:
     """Return the normal form of a value of a setting, however it is written; raises InputError."""
     if key not in KINDS:
-        hint = did_you_mean(key, KINDS) or "; `paxoscope list settings` lists all"
+        hint = meant_setting(key, KINDS) or "; `paxoscope list settings` lists all"
         raise InputError(f"{key!r}: no such setting{hint}")
     try:
         return read_setting(key, value)
@@ -528,9 +530,8 @@ def _time_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
     if config.suspect_timeout_ms <= config.heartbeat_interval_ms:
         least = f"heartbeat_interval_ms = {config.heartbeat_interval_ms:g}"
         yield "suspect_timeout_ms", f"must be more than {least}"
-    for key in ("warmup_s", "duration_s"):
-        bins = getattr(config, key) / BIN_S
-        if abs(bins - round(bins)) > 1e-6:
+    for key in BINNED:
+        if not is_whole_bins(getattr(config, key)):
             yield key, f"must be a multiple of {BIN_S}"
 
 

@@ -138,7 +138,7 @@ def _of_settings(
             for runs in sides
         )
         unit = shared_unit(key, [*before, *after]) if before != after else ""
-        name = setting_names.setting_noun(key, both["service"])
+        name = setting_names.setting_noun(key, both["service"], both)
         yield Difference(_SETTING, key, name, _listed(before, unit), _listed(after, unit) + unit)
 
 

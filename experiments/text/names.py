@@ -29,7 +29,7 @@ class Names:
 
     def heading(self, key: str) -> str:
         """Return the heading of the column of a setting."""
-        return setting_names.setting_heading(key, self._services)
+        return setting_names.setting_heading(key, self._services, self._table.points)
 
     def value(self, row: Row, key: str) -> str:
         """Return a row's value of a setting, as shown below its heading."""

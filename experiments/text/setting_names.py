@@ -14,11 +14,12 @@ from actors.notation.formatting import format_value, listed
 from actors.protocols.speeds import parse_slow_hosts
 from actors.protocols.traits import Label
 from actors.simulation.host_simulator import DISK_SYNC_MAX_S
-from experiments.schema.points import CHOSEN, FOLDER
+from experiments.schema.points import CHOSEN, FOLDER, has_symmetric_links
 from experiments.schema.rows import RunOrPoint
 from experiments.schema.suite_order import sweep_titles
 from experiments.storage.presentations import protocol_name
 from experiments.suite import AUTO
+from experiments.suite.links import UPLINK
 from experiments.suite.run_config import DECLARED, RunConfig, setting_unit
 from experiments.text.fault_names import schedule_names
 from experiments.text.markup import shorten_apart
@@ -64,6 +65,9 @@ _OWN_PHRASES = {
 }
 """The phrases that no template gives."""
 
+LINK_RATE = Label("Link rate", "{value} links")
+"""The label of the uplink where it stands for both directions."""
+
 _TITLE_LENGTH_MAX = 48
 
 _UNITS = {"ns": "ns", "us": "µs", "ms": "ms", "s": "s", "mbit": "Mbit/s", "mb": "MB/s"}
@@ -76,9 +80,11 @@ def sized_item(services: Iterable[str]) -> str:
     return "record" if set(services) == {"kv"} else "request"
 
 
-def setting_heading(key: str, services: Iterable[str] = ()) -> str:
+def setting_heading(
+    key: str, services: Iterable[str] = (), points: pd.DataFrame | None = None
+) -> str:
     """Return the name of a setting for a table or an axis, without a unit."""
-    return _label(key).heading.format(Item=sized_item(services).title())
+    return _label(key, points).heading.format(Item=sized_item(services).title())
 
 
 def setting_title(key: str) -> str:
@@ -88,9 +94,9 @@ def setting_title(key: str) -> str:
     )
 
 
-def setting_noun(key: str, services: Iterable[str] = ()) -> str:
+def setting_noun(key: str, services: Iterable[str] = (), points: pd.DataFrame | None = None) -> str:
     """Return the name of a setting within a sentence."""
-    name = setting_heading(key, services)
+    name = setting_heading(key, services, points)
     return name if name[:2].isupper() else name[0].lower() + name[1:]
 
 
@@ -114,6 +120,8 @@ def value_texts(
         titles = sweep_titles(points)
         short = shorten_apart(map(format_value, titles.values()), _TITLE_LENGTH_MAX)
         texts |= {name: text for name, text in zip(titles, short, strict=True) if name in texts}
+    if 0 in texts and _label(key, points) is LINK_RATE:
+        texts[0] = "unlimited links"
     if key == "disk" and "none" in texts and points is not None:
         texts["none"] = _storage_without_preset(points) or texts["none"]
     if points is not None:
@@ -142,7 +150,7 @@ def setting_phrases(
             result[value] = f"{words['noun']} {text}"
         else:
             ending = "" if value == 1 else "s"
-            result[value] = _label(key).phrase.format(value=text, s=ending, **words)
+            result[value] = _label(key, points).phrase.format(value=text, s=ending, **words)
     return result
 
 
@@ -176,8 +184,10 @@ def unused_lengths(key: str, points: pd.DataFrame) -> dict[float, str]:
     return {default: "until steady"} if is_unused else {}
 
 
-def _label(key: str) -> Label:
+def _label(key: str, points: pd.DataFrame | None) -> Label:
     """Return the label of a setting, or of another column such as the folder or the region."""
+    if key == UPLINK and points is not None and has_symmetric_links(points):
+        return LINK_RATE
     if key in DECLARED:
         return DECLARED[key].label
     return Label("Sweep" if key == FOLDER else key.replace("_", " ").capitalize(), "{value}")

@@ -86,4 +86,6 @@ def save_summary(folder: Path, summary: Summary) -> None:
 def _varied(table: ComparisonTable) -> str:
     keys = ["protocol"] if len(table.contenders) > 1 else []
     keys += table.question.subjects
-    return ", ".join(setting_names.setting_noun(key, table.points["service"]) for key in keys)
+    return ", ".join(
+        setting_names.setting_noun(key, table.points["service"], table.points) for key in keys
+    )

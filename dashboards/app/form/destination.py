@@ -13,13 +13,14 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
-from dashboards.app.form import origins
+from dashboards.app.form import link_rate, origins
 from dashboards.app.form.origins import Origin
 from experiments.errors import InputError
 from experiments.schema.validity import OK
 from experiments.storage import RUNS_FILE, store, trash
 from experiments.suite import Suite, built_in_suites
 from experiments.suite.definition import Survey
+from experiments.suite.links import DOWNLINK
 from experiments.suite.run_config import Value
 
 NAME_LENGTH_MAX = 60
@@ -114,6 +115,8 @@ def extends(suite: Suite, former: Suite) -> bool:
     if (suite.peak, suite.load, suite.revision) != (former.peak, former.load, former.revision):
         return False
     values, former_values = _values_by_key(suite), _values_by_key(former)
+    if link_rate.rates_of(suite) and link_rate.rates_of(former):  # The uplinks say it all.
+        del values[DOWNLINK], former_values[DOWNLINK]
     if values.keys() != former_values.keys() or bool(suite.cases) != bool(former.cases):
         return False
     has_cases = all(suite.cases.get(name) == case for name, case in former.cases.items())

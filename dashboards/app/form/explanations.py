@@ -3,23 +3,19 @@
 from collections.abc import Iterator
 from typing import NamedTuple
 
-import msgspec
-
-from dashboards.app.form import loads, run_on, size
+from dashboards.app.form import loads, profiles, run_on, size
 from dashboards.app.form.destination import Destination
-from dashboards.app.form.fields import CASES, FIELDS, SUITE_FIELDS, with_unit
+from dashboards.app.form.fields import CASES, FIELDS, HARDWARE, SUITE_FIELDS, with_unit
+from dashboards.app.form.link_rate import LINK, field_of
 from dashboards.app.form.loads import CLIENTS, LOAD, PEAK, RATE
 from dashboards.app.form.origins import DEFAULTS, REFERENCE_RATE, Origin
 from dashboards.app.form.review import Review
 from experiments.suite import DECLARED, RunConfig, Suite
+from experiments.suite.lengths import ROUNDING_NOTE
+from experiments.suite.links import DIRECTIONS
 from experiments.suite.randomness import is_random
-from experiments.suite.run_config import Trait, Value, implied, settings_with
+from experiments.suite.run_config import Trait, settings_with
 from experiments.text import counted, format_duration, listed
-
-_PROFILE_SOURCES = {
-    "srds12": "the S-Paxos paper's cluster",
-    "java17": "fitted to JPaxos on Java 17",
-}
 
 
 class Reading(NamedTuple):
@@ -42,7 +38,9 @@ def reading(result: Review, key: str) -> Reading:
         return Reading([], f"As a Ray job at {result.cluster.address}.")
     typed = [] if FIELDS[key].choices else [with_unit(key, value) for value in values]
     if key == "profile":
-        typed = [describe_profile(value) for value in values]
+        typed = [
+            profiles.describe_profile(value, profiles.changed_parts(result)) for value in values
+        ]
     if key == "loads_below_peak" and LOAD in result.values:
         return Reading(typed, "Not used with automatic load.")
     if key in SUITE_FIELDS:
@@ -58,29 +56,21 @@ def _reading_in_suite(result: Review, key: str, typed: list[str]) -> Reading:
         return Reading(typed)
     values = result.values.get(key, [])
     cases = result.suite.cases
-    setting_cases = [name for name, case in cases.items() if key in case]
-    if setting_cases and len(setting_cases) == len(cases):
+    settings = set(DIRECTIONS) if key == LINK else {key}
+    setting_cases = [name for name, case in cases.items() if settings & case.keys()]
+    if cases and all(settings <= case.keys() for case in cases.values()):
         remark = "Not used: every chosen case" if values else "Every chosen case"
         return Reading(typed, f"{remark} has its own value.")
     remarks = [] if values else [_default(result, key)]
+    if key in result.rounded:
+        remarks.append(f"{ROUNDING_NOTE.capitalize()}.")
+    if overriding := sorted((settings - {key}) & result.values.keys()):
+        remarks.append(f"Overridden by {listed(FIELDS[each].label for each in overriding)}.")
     if problem := result.idle_axes.get(key):
         remarks.append(f"This setting {problem}")
     if setting_cases:
         remarks.append(f"Overridden in {len(setting_cases)} of the {len(cases)} cases.")
     return Reading(typed, " ".join(remarks).strip())
-
-
-def describe_profile(name: Value) -> str:
-    """Return the main limits of a profile, whose name may say little."""
-    config = msgspec.convert(implied({"profile": name}), RunConfig)
-    if not config.is_modelled:
-        return "no modelled limits"
-    links = (
-        with_unit("egress_mbit_s", config.egress_mbit_s) if config.egress_mbit_s else "unlimited"
-    )
-    headers = " with packet headers" if config.packet_header_bytes else ""
-    source = f" ({_PROFILE_SOURCES[str(name)]})" if name in _PROFILE_SOURCES else ""
-    return f"{links} links{headers}, {'modelled' if config.models_cpu else 'unlimited'} CPU{source}"
 
 
 def _kept_by_search(result: Review) -> str:
@@ -94,6 +84,8 @@ def _kept_by_search(result: Review) -> str:
 def _default(result: Review, key: str) -> str:
     """Describe an empty setting's default, which may come from a profile, workload or disk."""
     assert result.suite is not None
+    if key in HARDWARE:  # The field itself shows the value.
+        return "From the profile." if profiles.is_from_profile(result, key) else ""
     cases = result.suite.cases
     points = [point for point in result.points if key not in cases.get(point.case, {})]
     if key == RATE and result.suite.load:
@@ -137,7 +129,11 @@ def describe_factors(suite: Suite) -> str:
         factors = [f"{counted(suite.point_count, 'point')} in {counted(len(suite.cases), CASES)}"]
     else:
         factors = [f"{len(suite.cases)} cases"] if len(suite.cases) > 1 else []
-        factors += [_describe_axis(key, len(axis)) for key, axis in suite.axes.items() if axis[1:]]
+        factors += [
+            _describe_axis(field_of(key, suite), len(axis))
+            for key, axis in suite.axes.items()
+            if axis[1:]
+        ]
     if load_count > 1:
         factors.append(f"up to {load_count} loads")
     if suite.runs_per_point > suite.repeats:

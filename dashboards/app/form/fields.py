@@ -9,13 +9,17 @@ from typing import NamedTuple
 from msgspec.inspect import FloatType, IntType, LiteralType
 
 from dashboards.app.form import loads, run_on
-from dashboards.app.form.loads import LOAD, PEAK
+from dashboards.app.form.link_rate import LINK, setting_of
+from dashboards.app.form.loads import LOAD, P99_LIMIT, PEAK
 from experiments.errors import InputError, brief
 from experiments.suite import AUTO, DECLARED, ranges, value_lists
+from experiments.suite.lengths import BINNED, rounded_up_s
+from experiments.suite.links import is_tie
 from experiments.suite.parsing import check_top_level_value
-from experiments.suite.run_config import KINDS, Value, setting_unit
+from experiments.suite.run_config import KINDS, Trait, Value, setting_unit, settings_with
 from experiments.suite.self_contained import built_in_names, is_settable, read_self_contained
-from experiments.text import format_value, setting_heading, unit_label
+from experiments.text import format_value, setting_heading, setting_phrase, unit_label
+from experiments.text.setting_names import LINK_RATE
 
 Entry = str | Sequence[str]
 """Typed text, or the selected choices."""
@@ -51,6 +55,7 @@ SUITE_FIELDS: Mapping[str, Field] = {
         "Find the peak throughput",
         "the search tunes the client count, windows and batch sizes that you leave empty",
     ),
+    P99_LIMIT: Field("p99 limit", "finds each protocol's highest request rate within this latency"),
     "precision": Field(
         "Precision", "repeat each point until its 95% intervals are this narrow, in percent"
     ),
@@ -65,13 +70,20 @@ SUITE_FIELDS: Mapping[str, Field] = {
 
 FIELDS: Mapping[str, Field] = {
     **{key: _setting_field(key) for key in KINDS if key != CASES},
+    LINK: Field(LINK_RATE.heading, "bandwidth per host, in both directions; 0 = no limit"),
     **SUITE_FIELDS,
 }
 """The fields that take values, by key. The form also has a `NAME`, a `DESCRIPTION` and `CASES`."""
 
+CPU_COSTS = settings_with(Trait.CPU_COST)
+
+HARDWARE = (LINK, "network_delay_ms", *CPU_COSTS, "modelled_cores")
+"""The fields that a profile fills in."""
+
 COMMON: Mapping[str, Sequence[str]] = {
-    "Protocols and hosts": ("protocol", "replicas", run_on.BACKEND, "profile"),
-    "Load": (LOAD, "request_bytes", *loads.KEYS),
+    "Protocols and hosts": ("protocol", "replicas", run_on.BACKEND),
+    "Hardware": ("profile", *HARDWARE),
+    "Load": (LOAD, "request_bytes", *loads.DEPENDENT_KEYS),
     "Measurement": ("warmup_s", "duration_s", "repeats"),
 }
 """The keys of the fields that every form has, by the title of their section."""
@@ -95,6 +107,7 @@ def read_entry(key: str, entry: Entry) -> list[Value]:
         raise ValueError(f"must have at most {ENTRY_LENGTH_MAX:,} characters")
     if key == LOAD:
         return _read_load(str(entry))
+    key = setting_of(key)
     items = _split(key, entry) if isinstance(entry, str) else list(entry)
     if items == [AUTO]:
         return []
@@ -105,10 +118,18 @@ def read_entry(key: str, entry: Entry) -> list[Value]:
     values: list[Value] = []
     for item in items:
         value = _read_value(key, item)
-        if value in values:
+        if value not in values:
+            values.append(value)
+        elif not is_rounded(key, entry):
             raise ValueError(f"{with_unit(key, value)} is given twice")
-        values.append(value)
     return values
+
+
+def is_rounded(key: str, entry: Entry) -> bool:
+    """Return whether `read_entry` rounds a value of a valid entry."""
+    if key not in BINNED or not isinstance(entry, str):
+        return False
+    return any(rounded_up_s(key, item) for item in _split(key, entry))
 
 
 def entry_of(key: str, values: Sequence[Value]) -> Entry:
@@ -129,6 +150,12 @@ def with_unit(key: str, value: Value) -> str:
     """Return a value of a field as it was understood, such as "2,000 bytes"."""
     if key == "arrival_rate_rps" and not value:
         return "closed loop"
+    if key == P99_LIMIT and not value:
+        return "no limit"
+    if is_tie(key, value):
+        return "the uplink's rate"
+    if key in ("hosts_down", "slow_hosts"):
+        return setting_phrase(key, value)
     unit = "%" if key == "precision" else unit_label(key)
     return f"{format_value(value)} {unit}".strip()
 
@@ -142,7 +169,9 @@ def _read_load(entry: str) -> list[Value]:
 def _split(key: str, text: str) -> list[str]:
     if not is_number_field(key):
         return value_lists.split_texts(text)
-    are_whole = isinstance(KINDS[key], IntType) if key in KINDS else key != "precision"
+    are_whole = (
+        isinstance(KINDS[key], IntType) if key in KINDS else key not in ("precision", P99_LIMIT)
+    )
     items, doubt = value_lists.split_numbers(text, setting_unit(key), are_whole=are_whole)
     if doubt:
         raise ValueError(f"{brief(text)} {doubt}")
@@ -167,6 +196,6 @@ def _read_value(key: str, text: str) -> Value:
             raise ValueError(str(error).removeprefix(f"{key} = ")) from error
         return value
     try:
-        return read_self_contained(key, text)
+        return read_self_contained(key, rounded_up_s(key, text) or text)
     except ValueError as error:
         raise ValueError(f"{brief(text)!r}: {error}") from error

@@ -9,8 +9,12 @@ LOAD = "load"
 PEAK = "peak"
 CLIENTS = "clients"
 RATE = "arrival_rate_rps"
+P99_LIMIT = "p99_limit_ms"
 
 KEYS = (CLIENTS, RATE, PEAK)
+"""The fields that set the load, and so imply a choice."""
+
+DEPENDENT_KEYS = (*KEYS, P99_LIMIT)
 """The fields that depend on the choice."""
 
 
@@ -20,7 +24,7 @@ class LoadChoice(NamedTuple):
     label: str
     explanation: str
     keys: Collection[str]
-    """The fields among `KEYS` that it shows and uses."""
+    """The fields among `DEPENDENT_KEYS` that it shows and uses."""
     is_automatic: bool = False
     """Whether its suite has `load = "auto"`."""
     is_common: bool = True
@@ -31,7 +35,7 @@ CHOICES: Mapping[str, LoadChoice] = {
     AUTO: LoadChoice(
         "Automatic",
         "Finds each protocol's peak throughput, then compares latency at equal request rates.",
-        (),
+        (P99_LIMIT,),
         is_automatic=True,
     ),
     "clients": LoadChoice(
@@ -47,7 +51,7 @@ CHOICES: Mapping[str, LoadChoice] = {
     "auto-rates": LoadChoice(
         "Peaks and request rates",
         "Finds each protocol's peak throughput, then compares latency at your request rates.",
-        (RATE,),
+        (RATE, P99_LIMIT),
         is_automatic=True,
         is_common=False,
     ),
@@ -73,6 +77,6 @@ def choice_for(keys: Collection[str], *, is_automatic: bool) -> str:
 
 
 def unused_keys(entry: object) -> set[str]:
-    """Return the fields that an entry of "Load" hides. An invalid entry hides all `KEYS`."""
+    """Return the fields that an entry of "Load" hides. An invalid entry hides them all."""
     choice = CHOICES.get(str(entry))
-    return set(KEYS).difference(choice.keys if choice else ())
+    return set(DEPENDENT_KEYS).difference(choice.keys if choice else ())

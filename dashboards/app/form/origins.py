@@ -12,16 +12,19 @@ from typing import Literal, NamedTuple
 import msgspec
 from msgspec.structs import replace
 
-from dashboards.app.form import loads
+from dashboards.app.form import link_rate, loads
 from dashboards.app.form.fields import CASES, FIELDS, SUITE_FIELDS, Entry, entry_of, read_entry
+from dashboards.app.form.link_rate import LINK
 from dashboards.app.form.loads import CLIENTS, LOAD
 from experiments.errors import InputError
 from experiments.extras.advice.question import Question
 from experiments.storage import read_suite
 from experiments.suite import AUTO, Suite, built_in_suites, cases, load_suite
+from experiments.suite.links import DIRECTIONS
 from experiments.suite.parsing import check_top_level_value, replaced_load_key
 from experiments.suite.run_config import Value
 from experiments.suite.self_contained import check_settings
+from experiments.suite.synonyms import meant_setting
 
 DEFAULTS = Suite(name="defaults")
 
@@ -49,6 +52,9 @@ class Origin(NamedTuple):
     def entries_with(self, edits: Mapping[str, Entry]) -> dict[str, Entry]:
         """Return the `entries` after a link's edits, which imply a load choice if they lack one."""
         keys = [*self.suite.base, *self.suite.axes, *SUITE_FIELDS]
+        # A link that clears one direction keeps only the other.
+        if LINK in edits or all(edits.get(key) != "" for key in DIRECTIONS):
+            keys = [link_rate.field_of(key, self.suite) for key in keys]
         entries = {key: entry_of(key, values) for key in keys if (values := self.values_of(key))}
         entries |= {CASES: list(self.suite.cases), **edits}
         filled = {key for key in loads.KEYS if entries.get(key, "") not in ("", AUTO)}
@@ -69,7 +75,7 @@ class Origin(NamedTuple):
         if key in SUITE_FIELDS:
             value = getattr(self.suite, key)
             return [] if value == getattr(DEFAULTS, key) else [value]
-        return self.suite.values_of(key)
+        return link_rate.rates_of(self.suite) if key == LINK else self.suite.values_of(key)
 
     def with_changes(self, changes: Mapping[str, str]) -> "Origin":
         """Return the origin with other entries, which also replace the settings of its cases.
@@ -86,11 +92,13 @@ class Origin(NamedTuple):
             if key == LOAD:
                 continue
             if key not in FIELDS:
-                raise InputError(f"{key!r}: no such setting")
+                raise InputError(f"{key!r}: no such setting{meant_setting(key, FIELDS)}")
             try:
-                suite = _with_values(suite, key, read_entry(key, entry))
+                settings = link_rate.as_settings({key: read_entry(key, entry)}, suite)
             except ValueError as error:
                 raise InputError(f"{key}: {error}") from error
+            for setting, values in settings.items():
+                suite = _with_values(suite, setting, values)
         if changes.get(LOAD) and suite.values_of(CLIENTS):
             raise InputError(f"{CLIENTS}: cannot be combined with automatic load")
         return self._replace(suite=suite)
@@ -137,7 +145,7 @@ def stored(folder: Path, name: str) -> Origin:
     if suite.name == Question().suite({}).name:  # It is only one round of that command.
         raise InputError(f"{name}: comes from `paxoscope advise`; use the Design page")
     unknown = document.keys() - Suite.__struct_fields__
-    unknown |= {*suite.base, *suite.axes} - (FIELDS.keys() - SUITE_FIELDS.keys())
+    unknown |= {*suite.base, *suite.axes} - (FIELDS.keys() - {*SUITE_FIELDS, LINK})
     if unknown:
         raise InputError(f"{name}: its suite has {min(unknown)}, for which the form has no field")
     return Origin("folder", name, suite)

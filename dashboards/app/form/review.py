@@ -10,7 +10,7 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
-from dashboards.app.form import destination, loads, run_on, size
+from dashboards.app.form import destination, link_rate, loads, run_on, size
 from dashboards.app.form.destination import Destination
 from dashboards.app.form.fields import (
     CASES,
@@ -20,6 +20,7 @@ from dashboards.app.form.fields import (
     NAME,
     SUITE_FIELDS,
     Entry,
+    is_rounded,
     read_entry,
     with_unit,
 )
@@ -54,6 +55,8 @@ class Review:
     """The entry of "Load": a key of `loads.CHOICES`, if it is valid."""
     values: dict[str, list[Value]] = field(default_factory=dict)
     """The values of each field that is used, valid by itself and not empty."""
+    rounded: set[str] = field(default_factory=set)
+    """The fields with a value that was rounded up."""
     errors: dict[str, str] = field(default_factory=dict)
     """What is wrong, by the key of a field. That field may be empty, or absent from the form."""
     idle_axes: dict[str, str] = field(default_factory=dict)
@@ -155,6 +158,8 @@ def _read_field(result: Review, key: str, entry: Entry) -> None:
     try:
         if values := read_entry(key, entry):
             result.values[key] = values
+        if is_rounded(key, entry):
+            result.rounded.add(key)
     except ValueError as error:
         result.errors[key] = str(error)
 
@@ -195,6 +200,7 @@ def _suite(
     origin: Origin, values: Mapping[str, list[Value]], cases: Mapping[str, Mapping[str, Value]]
 ) -> Suite:
     """Return the suite with these checked values. Its axes keep the order of the origin."""
+    values = link_rate.as_settings(values, origin.suite)
     top_level = {key: values[key][0] for key in SUITE_FIELDS if key in values}
     if LOAD in values and origin.suite.load:  # Unused, but a stored suite must not change.
         top_level[PEAK] = origin.suite.peak

@@ -11,7 +11,7 @@ from dash import html
 
 from dashboards.app.components import help_button, note
 from dashboards.app.form import loads, run_on
-from dashboards.app.form.explanations import Reading, describe_profile
+from dashboards.app.form.explanations import Reading
 from dashboards.app.form.fields import (
     CASES,
     COMMON,
@@ -19,15 +19,19 @@ from dashboards.app.form.fields import (
     DESCRIPTION,
     FIELDS,
     FURTHER_KEYS,
+    HARDWARE,
     NAME,
     SUITE_FIELDS,
     Entry,
     is_number_field,
 )
-from dashboards.app.form.loads import LOAD, PEAK
+from dashboards.app.form.link_rate import LINK
+from dashboards.app.form.loads import LOAD, P99_LIMIT, PEAK
 from dashboards.app.form.origins import Origin
+from dashboards.app.form.profiles import describe_profile
 from experiments.jobs.cluster_state import ClusterState
 from experiments.storage import protocol_name
+from experiments.suite.synonyms import SYNONYMS
 from experiments.suite.value_lists import TEXT_SEPARATOR
 from experiments.text import format_value
 
@@ -48,7 +52,16 @@ _ABOUT_LISTS = (
 _SHORT_DESCRIPTIONS = {
     "protocol": "What to compare",
     "replicas": "Number of hosts, such as 3, 5, 7",
-    "profile": "Modelled links and CPU, by name",
+    "profile": "Fills in the fields that you leave empty",
+    LINK: "In both directions, such as 10 Gbit/s",
+    "network_delay_ms": "Half a round trip, such as 0.5 ms",
+    "cpu_us_per_client_request": "To receive a request and reply",
+    "cpu_us_per_executed_request": "CPU per request, on every replica",
+    "cpu_us_per_replicated_request": "To send or receive it between hosts",
+    "cpu_us_per_message": "To send or receive it between hosts",
+    "cpu_ns_per_byte": "To send or receive it",
+    "modelled_cores": "They share these CPU costs",
+    P99_LIMIT: "Optional: find the highest rate within it, such as 50 ms",
     "backend": "Where the hosts run",
     "request_bytes": "Payload of a request, such as 100 B, 4 kB",
     "arrival_rate_rps": "Open-loop requests per second, such as 200, 400",
@@ -57,6 +70,8 @@ _SHORT_DESCRIPTIONS = {
 
 _KEYWORDS = {
     "network_delay_ms": "wan rtt ping",
+    LINK: "bandwidth",
+    "slow_hosts": "straggler faster leader",
     "regions": "wan rtt geo",
     "modelled_cores": "cores",
 }
@@ -173,6 +188,8 @@ def _text_input(**props: Any) -> Any:
 def _placeholder(key: str) -> str:
     if key in SUITE_FIELDS or is_number_field(key):
         return ""
+    if key == "hosts_down":
+        return f"Host numbers, as in none {TEXT_SEPARATOR} 4 {TEXT_SEPARATOR} 3 4"
     return f"Separate values with {TEXT_SEPARATOR}"
 
 
@@ -183,6 +200,8 @@ def _choice_label(key: str, value: str) -> str:
 def _with_reading(key: str, control: Any, *, is_marked: bool = False) -> Any:
     reading = html.Div(id={"reading": key}, className="reading")
     classes = ["form-field", *(["marked"] if is_marked else [])]
+    if key in HARDWARE:
+        classes.append("hardware")
     # `sweep_form.css` shows such a field only while one of these load choices is selected.
     classes += [f"for-{name}" for name, choice in loads.CHOICES.items() if key in choice.keys]
     return html.Div([control, reading], className=" ".join(classes))
@@ -198,7 +217,7 @@ def _search() -> Any:
         {
             "value": key,
             "label": f"{FIELDS[key].label} ({key}): {FIELDS[key].description}",
-            "keywords": _KEYWORDS.get(key, ""),
+            "keywords": " ".join([_KEYWORDS.get(key, ""), *SYNONYMS.get(key, ())]),
         }
         for key in keys
     ]

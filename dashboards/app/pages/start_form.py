@@ -14,13 +14,14 @@ from dashboards.app import activity, activity_bar, following, prefix, tasks
 from dashboards.app.command_controls import copyable_command, running_notice
 from dashboards.app.components import error_alert, note, select, sync_url, through_store
 from dashboards.app.following import Change
-from dashboards.app.form import explanations, loads, size
+from dashboards.app.form import explanations, link_rate, loads, profiles, size
 from dashboards.app.form.destination import extends, free_name
 from dashboards.app.form.fields import (
     CASES,
     DESCRIPTION,
     FIELDS,
     FURTHER_KEYS,
+    HARDWARE,
     NAME,
     Entry,
     with_unit,
@@ -97,7 +98,7 @@ def layout(results: ResultIndex, query_text: str) -> Any:
     except InputError as error:
         alert = error_alert("This link cannot fill in the form", str(error))
         return dmc.Stack([alert, layout(results, "")])
-    marked = [*query.changes, *query.to_choose]
+    marked = [link_rate.field_of(key, origin.suite) for key in (*query.changes, *query.to_choose)]
     head = [
         _origin_choice(results, query),
         *_earlier_runs_note(results, query.folder),
@@ -270,6 +271,7 @@ def _connect_review(app: Dash, results: ResultIndex) -> None:
         Output("form-toml", "children"),
         Output("form-download", "disabled"),
         Output("form-query", "data"),
+        *(Output({"entry": key}, "placeholder") for key in HARDWARE),
         Input("form-edited", "data"),
         Input("form-commands", "n_clicks"),  # Another command may have taken the folder.
         *_FORM,
@@ -279,7 +281,7 @@ def _connect_review(app: Dash, results: ResultIndex) -> None:
             form = _Form(results, *state)
         except InputError as error:  # Its folder has vanished.
             alert = error_alert("The form cannot be read", str(error))
-            return no_update, no_update, alert, "", True, no_update
+            return no_update, no_update, alert, "", True, no_update, *[no_update] * len(HARDWARE)
         suite = form.review.suite
         return (
             [form.review.errors.get(key) for key in form.entries],
@@ -292,6 +294,7 @@ def _connect_review(app: Dash, results: ResultIndex) -> None:
             suite.to_toml() if suite else "",
             suite is None,
             form.edited_query.text,
+            *profiles.filled_in(form.review).values(),
         )
 
     # The estimate may take seconds, so the review does not wait for it.

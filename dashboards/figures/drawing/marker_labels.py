@@ -32,7 +32,9 @@ def labels_note(layout: Layout) -> str:
         return layout.x_labels[0]
     if not layout.is_x_numeric:
         return ""
-    name = " in ".join(filter(None, [setting_noun(layout.x), unit_label(layout.x)]))
+    name = " in ".join(
+        filter(None, [setting_noun(layout.x, points=layout.points), unit_label(layout.x)])
+    )
     swept = sorted(set(layout.points[layout.x]))
     if layout.tuning or len(swept) > 12:
         return f"Marker labels: {name}."

@@ -101,7 +101,7 @@ def _scale(layout: Layout) -> Json:
     usual = setting_axis(layout)
     is_log = usual.is_log and values[0] > 0 if layout.view.log_x is None else layout.view.log_x
     axis = replace(usual, is_log=is_log).fitted(values, is_setting=True)
-    title = setting_heading(layout.x, layout.points["service"])
+    title = setting_heading(layout.x, layout.points["service"], layout.points)
     ticks = axis.get("tickvals") or spaced_ticks(values, is_log=is_log)
     texts = list(value_texts(layout.x, ticks, layout.points).values())
     unit, *other_units = {text.partition(" ")[2] for text in texts}

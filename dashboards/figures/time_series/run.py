@@ -66,6 +66,7 @@ class TimePanel(NamedTuple):
     is_log: bool = False
     placeholder: str = ""
     """Text that is shown if there are no lines."""
+    capacity_name: str = "limit"
 
 
 @theme.plot(
@@ -204,7 +205,8 @@ def _host_panels(run: "pd.Series[Any]", counters: pd.DataFrame, end_s: float) ->
 
     def rate_panel(title: str, counter: str, factor: float, capacity: float) -> TimePanel:
         lines = _host_lines(run, leads, _rates_by_host(counters, counter, factor, end_s))
-        return TimePanel(title, theme.PLAIN_TICKS, lines, capacity)
+        name = "limit at 100%" if run["slow_hosts"] else "limit"
+        return TimePanel(title, theme.PLAIN_TICKS, lines, capacity, capacity_name=name)
 
     cores = capacities["cpu_cores"]
     is_modelled = np.isfinite(cores) and not has_real_hosts(as_run(run))
@@ -292,7 +294,7 @@ def _add_panel(figure: go.Figure, panel: TimePanel, row: int, column: int, end_s
     values = np.concatenate([[0.0], *(np.asarray(line.y, np.float64) for line in panel.lines)])
     highest = float(np.nanmax(values))
     if highest >= _NEAR_SHARE * panel.capacity:
-        name = f"limit: {format_three_digits(panel.capacity)}"
+        name = f"{panel.capacity_name}: {format_three_digits(panel.capacity)}"
         limit = guide([0, end_s], [panel.capacity] * 2, name, line={"dash": "dash", "width": 1})
         figure.add_trace(limit.update(legend=legend, showlegend=True), row=row, col=column)
         highest = max(highest, panel.capacity)

@@ -188,7 +188,8 @@ FILE_ERRORS = {
         "service = 'nul': no service 'nul': there are kv, null; did you mean null?"
     ),
     "[base]\nwarmup_s = nan": "warmup_s = nan: must be a number from 0 to 3,600",
-    "[base]\nduration_s = 1.25": "duration_s = 1.25: must be a multiple of 0.1",
+    "[base]\nreply_bytes = 100": "'reply_bytes': no such setting; "
+    "did you mean overhead_bytes_per_reply?",
     '[base]\nprotocol = "mandator"\ncrash_model = "epoch"': (
         "crash_model = 'epoch': must be crash_stop or full with protocol = mandator"
     ),

@@ -34,6 +34,10 @@ CODE = {"commit": "f" * 40}
             {"faults": "1 limit host leader link to 25%"},
             'going from "no fault" to "leader slowed to 25% of its link"',
         ),
+        (
+            {"egress_mbit_s": 40.0, "ingress_mbit_s": 40.0},
+            "going from unlimited links to 40 Mbit/s links",
+        ),
         (CODE, "changing the code"),
         ({"modelled_cores": 8, **CODE}, "going from 1 to 8 cores and changing the code"),
     ],

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from dashboards.app.form import explanations, origins, size
+from dashboards.app.form import explanations, origins, profiles, size
 from dashboards.app.form.fields import CASES, NAME, Entry
 from dashboards.app.form.origins import EXAMPLE, Origin
 from dashboards.app.form.review import WHOLE_SWEEP, Review, ready_to_start, review
@@ -48,8 +48,8 @@ def test_an_unchanged_form_equals_its_built_in_suite(name: str, tmp_path: Path) 
 def test_each_wrong_value_is_reported_at_its_field(tmp_path: Path) -> None:
     wrong = edited(EXAMPLE, tmp_path, clients="many", repeats="0", profile=["mine.toml"])
     assert wrong.errors.keys() == {"clients", "repeats", "profile"}
-    conflicting = edited(EXAMPLE, tmp_path, replicas="3, 4", duration_s="0.25")
-    assert conflicting.errors.keys() == {"replicas", "duration_s"}
+    conflicting = edited(EXAMPLE, tmp_path, replicas="3, 4", suspect_timeout_ms="50")
+    assert conflicting.errors.keys() == {"replicas", "suspect_timeout_ms"}
     assert wrong.suite is conflicting.suite is None
     assert edited(EXAMPLE, tmp_path, own_files="x").errors.keys() == {WHOLE_SWEEP}
 
@@ -187,3 +187,63 @@ def test_an_axis_without_effect_gets_a_hint_and_can_start(tmp_path: Path) -> Non
     assert not result.errors
     assert result.destination is not None
     assert "no effect" in explanations.reading(result, "kv_keys").remark
+
+
+def links_of(result: Review) -> set[tuple[float, float]]:
+    return {(point.egress_mbit_s, point.ingress_mbit_s) for point in result.points}
+
+
+@pytest.mark.parametrize(
+    ("entries", "links"),
+    [
+        ({"link_mbit_s": "1 Gbit/s"}, {(1000, 1000)}),
+        ({"link_mbit_s": "20, 40"}, {(20, 20), (40, 40)}),
+        ({"link_mbit_s": "20, 40", "egress_mbit_s": "5"}, {(5, 20), (5, 40)}),
+        ({"link_mbit_s": "20, 40", "ingress_mbit_s": "5"}, {(20, 5), (40, 5)}),
+        ({"egress_mbit_s": "40"}, {(40, 10)}),
+        ({"ingress_mbit_s": "uplink"}, {(10, 10)}),
+    ],
+)
+def test_the_link_rate_sets_both_directions_also_in_a_rerun(entries, links, tmp_path: Path) -> None:
+    result = edited(EXAMPLE, tmp_path, **entries)
+    assert links_of(result) == links
+    assert edited(stored(tmp_path / "first", result.suite), tmp_path).points == result.points
+
+
+def test_a_sweep_with_one_link_rate_can_get_more_or_lose_a_direction(tmp_path: Path) -> None:
+    origin = stored(tmp_path / "first", edited(EXAMPLE, tmp_path, link_mbit_s="20").suite)
+    assert "egress_mbit_s" not in origin.entries
+    assert edited(origin, tmp_path, link_mbit_s="20, 40", name="first").destination.continued
+    assert links_of(edited(origin, tmp_path, egress_mbit_s="")) == {(10, 20)}
+    assert links_of(edited(origin.with_changes({"link_mbit_s": "5"}), tmp_path)) == {(5, 5)}
+
+
+def test_a_profile_fills_in_the_hardware_while_another_field_is_wrong(tmp_path: Path) -> None:
+    shown = profiles.filled_in(edited(EXAMPLE, tmp_path, profile=["srds12"], replicas="many"))
+    assert (shown["link_mbit_s"], shown["cpu_us_per_message"]) == ("1,000 Mbit/s", "5 µs")
+
+
+@pytest.mark.parametrize(
+    ("key", "claim"),
+    [("link_mbit_s", "10 Mbit"), ("ingress_mbit_s", "10 Mbit"), ("cpu_ns_per_byte", "unlimited")],
+)
+def test_a_profile_claims_nothing_that_a_field_overrides(key, claim, tmp_path: Path) -> None:
+    plain, changed = edited(EXAMPLE, tmp_path), edited(EXAMPLE, tmp_path, **{key: "40"})
+    assert claim in str(explanations.reading(plain, "profile"))
+    assert claim not in str(explanations.reading(changed, "profile"))
+
+
+def test_a_duration_is_rounded_up_with_a_remark(tmp_path: Path) -> None:
+    result = edited(EXAMPLE, tmp_path, duration_s="2.53, 2.6", warmup_s="1")
+    assert result.suite.base["duration_s"] == 2.6
+    assert explanations.reading(result, "duration_s").remark
+    assert not explanations.reading(result, "warmup_s").remark
+
+
+def test_a_rerun_keeps_the_p99_limit_while_the_load_is_automatic(tmp_path: Path) -> None:
+    origin = stored(tmp_path / "first", edited(EXAMPLE, tmp_path, p99_limit_ms="12.5 ms").suite)
+    again = edited(origin, tmp_path).suite
+    assert (again.load, again.p99_limit_ms) == ("auto", 12.5)
+    assert edited(origin, tmp_path, arrival_rate_rps="100").suite.p99_limit_ms == 12.5
+    assert not edited(origin, tmp_path, p99_limit_ms="").suite.p99_limit_ms
+    assert not edited(origin, tmp_path, clients="3").suite.p99_limit_ms

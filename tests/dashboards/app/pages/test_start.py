@@ -55,6 +55,22 @@ def test_the_form_shows_only_the_chosen_load_and_explains_its_choices(site: Site
         expect(page.get_by_role("option").first).to_contain_text(key)
 
 
+def test_the_form_describes_the_hardware_and_takes_a_p99_limit(site: Site) -> None:
+    page = site.open("/start", profile="srds12")
+    expect(page.get_by_label("CPU per message")).to_have_attribute("placeholder", "5 µs")
+    page.get_by_label("Link rate").fill("40")
+    page.get_by_label("p99 limit").fill("50")
+    page.wait_for_url("**link_mbit_s=40&p99_limit_ms=50")
+    expect(page.locator("#form-toml")).to_contain_text("ingress_mbit_s = 40")
+    page.get_by_role("radio", name="Client counts").check()
+    expect(page.get_by_label("p99 limit")).to_be_hidden()
+    search = page.locator("#form-search")
+    search.evaluate("input => input.scrollIntoView({ block: 'center' })")
+    for words in ("reply size", "reply_bytes"):
+        search.fill(words)
+        expect(page.get_by_role("option").first).to_contain_text("overhead_bytes_per_reply")
+
+
 def test_a_sweep_goes_from_the_new_form_to_an_exported_pdf(
     browser: Browser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
