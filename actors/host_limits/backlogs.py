@@ -64,6 +64,7 @@ class _Backlog:
     """The end of the last chunk that has taken the uplink, as a position in the connection."""
     read_bytes: float = 0.0
     """The position up to which a slow peer has read."""
+    largest_chunk_bytes: float = 0.0
 
 
 class Backlogs:
@@ -116,6 +117,7 @@ class Backlogs:
             self._forget_idle_time(peer)
         backlog.chunks.append(_Chunk(ready_at, size, size, on_left))
         backlog.size += size
+        backlog.largest_chunk_bytes = max(backlog.largest_chunk_bytes, size)
         self._release(peer, backlog)
 
     def count(self, peer: NodeId, size: float) -> None:
@@ -216,7 +218,9 @@ class Backlogs:
             return False
         queued_s = max(0.0, self._resources.uplink_free_at - self._timer.now())
         on_the_way_bytes = path.bytes_per_s * (queued_s + path.round_trip_s)
-        return backlog.sent_bytes - backlog.read_bytes >= UNREAD_BYTES_MAX + on_the_way_bytes
+        # Only whole chunks are reported as read. Waiting for a large one would leave the link idle.
+        unread_bytes_max = max(UNREAD_BYTES_MAX, backlog.largest_chunk_bytes)
+        return backlog.sent_bytes - backlog.read_bytes >= unread_bytes_max + on_the_way_bytes
 
     @property
     def _idle_at(self) -> float:

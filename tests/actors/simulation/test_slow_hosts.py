@@ -172,3 +172,9 @@ def test_a_fast_leaders_proposal_still_takes_the_time_of_a_followers_link() -> N
     to_leader_ms, to_follower_ms, delays_ms = 0.1, 1.0, 0.4
     expected_ms = to_leader_ms + to_follower_ms + delays_ms
     assert run["latency_ms_mean"] == pytest.approx(expected_ms, rel=0.05)
+
+
+def test_large_batches_keep_a_distant_slow_link_busy() -> None:
+    large = {"batch_bytes_max": 65_000, "clients": 160, "window": 8, "network_delay_ms": 5}
+    run = row(point(**RUN | large, slow_hosts="followers link 40%"))
+    assert run["throughput_rps"] == pytest.approx(400, rel=0.03)
