@@ -11,7 +11,7 @@ import pandas as pd
 from experiments.metrics.bottlenecks.unequal_hosts import capacities_by_host
 from experiments.metrics.failover import RECOVERED_SHARE
 from experiments.metrics.health import FAULTS, Tables
-from experiments.metrics.host_usage import usage_by_host
+from experiments.metrics.host_usage import USAGE, usage_by_host
 from experiments.metrics.measurement_window import replies_by_bin
 from experiments.schema.bottleneck import SATURATED_SHARE
 from experiments.schema.rows import Run
@@ -66,8 +66,8 @@ def _loss_share(config: RunConfig, tables: Tables, run: Run, groups_by_bin: pd.D
     hosts = usage_by_host(tables["counters"], settled_s, after_s)
     host_with_most_groups = groups_by_bin.iloc[-1].idxmax()
     usage = hosts[hosts["host"] == host_with_most_groups].iloc[0]
-    limits = capacities_by_host(run, tables["counters"]).iloc[int(host_with_most_groups)]
-    is_saturated = any(usage[column] >= SATURATED_SHARE * limits[column] for column in limits.index)
+    limits = capacities_by_host(run, tables["counters"]).to_dict("index")[host_with_most_groups]
+    is_saturated = any(usage[column] >= SATURATED_SHARE * limits[column] for column in USAGE)
     if is_saturated and replies_after < RECOVERED_SHARE * replies_before:
         return float(1 - replies_after / replies_before)
     return math.nan

@@ -18,7 +18,7 @@ _LINKS, _DELAY, _CPU = "links", "delay", "CPU"
 _PARTS = {
     _LINKS: (LINK, *DIRECTIONS, "packet_header_bytes"),
     _DELAY: ("network_delay_ms",),
-    _CPU: (*CPU_COSTS, "modelled_cores"),
+    _CPU: CPU_COSTS,
 }
 """The fields that change each part of a profile."""
 
