@@ -32,6 +32,7 @@ from experiments.runner.progress.monitor import METRICS
 from experiments.suite import Suite
 from experiments.suite.definition import MAIN_MEASURES
 from experiments.suite.evaluations import FIGURES
+from experiments.suite.links import with_tied_downlink
 from experiments.suite.run_config import RunConfig
 from tests.docs.pages import (
     DOCS,
@@ -82,7 +83,7 @@ def test_every_value_of_a_setting_is_valid() -> None:
         if settings.keys() <= {*Suite.__struct_fields__}:
             msgspec.convert({"name": "any"} | settings, Suite)
         else:
-            msgspec.convert(settings, RunConfig)
+            msgspec.convert(with_tied_downlink(settings), RunConfig)
 
 
 def test_every_make_goal_in_a_command_exists() -> None:
