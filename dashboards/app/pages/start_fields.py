@@ -212,7 +212,7 @@ def _section(title: str, *content: Any) -> Any:
 
 
 def _search() -> Any:
-    keys = (*FURTHER_KEYS, *COMMON_KEYS)  # Choosing an existing field jumps to it.
+    keys = sorted([*FURTHER_KEYS, *COMMON_KEYS])  # Choosing an existing field jumps to it.
     data = [
         {
             "value": key,
