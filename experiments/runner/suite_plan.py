@@ -83,6 +83,7 @@ def _search_and_measure(suite: Suite, results: ResultsWriter) -> Iterator[Plan]:
         has_new_runs = any(run.run_id not in tried for run in missing)
         tried.update(run.run_id for run in runs or missing)
         later = [Forecast(run, may_grow=True) for run in missing if run.run_id not in tried]
+        later += searches.after_steps()
         yield GridPlan(found, searches.with_earlier_results(runs), later) if runs else rest
         # The repeats of a precision may move a p99 across the limit, which calls for more probes.
         if not (runs or (suite.p99_limit_ms and has_new_runs)):

@@ -114,7 +114,7 @@ def _default_value(point: RunConfig, key: str) -> str:
 def runs_text(suite: Suite) -> str:
     """Return the number of runs of a suite, such as "12 runs"."""
     if suite.searches_peaks:
-        return f"A search, then up to {counted(size.count_runs(suite), 'run')}"
+        return f"A search, then {_bound(suite)} {counted(size.count_runs(suite), 'run')}"
     if suite.precision and suite.runs_per_point > suite.repeats:
         return f"{suite.point_count * suite.repeats:,} to {size.count_runs(suite):,} runs"
     return counted(size.count_runs(suite), "run")
@@ -135,12 +135,17 @@ def describe_factors(suite: Suite) -> str:
             if axis[1:]
         ]
     if load_count > 1:
-        factors.append(f"up to {load_count} loads")
+        factors.append(f"{_bound(suite)} {load_count} loads")
     if suite.runs_per_point > suite.repeats:
         factors.append(f"{suite.repeats} to {suite.runs_per_point} repeats")
     elif suite.repeats > 1:
         factors.append(f"{suite.repeats} repeats")
     return times.join(factors)
+
+
+def _bound(suite: Suite) -> str:
+    """Return what a search's count is worth. The probes for a latency limit are only estimated."""
+    return "roughly" if suite.load and suite.p99_limit_ms else "up to"
 
 
 def _describe_axis(key: str, count: int) -> str:

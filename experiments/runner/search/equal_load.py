@@ -37,7 +37,7 @@ class EqualLoadPlan(PeakPlan):
         super().__init__(replace(suite.without(_RATE), loads_below_peak=0), rows)
         self._asked = suite
         self._rate_search = RateSearch(suite, rows)
-        self._open_loops = self._forecast_open_loops() if self.ready() else []
+        self._open_loops = self._forecast_open_loops() if self.ready() else [*self.after_steps()]
 
     def steps(self) -> list[list[RunConfig]]:
         """Return the peaks so far and, once all are known, the n-th rate of each curve."""
@@ -59,14 +59,21 @@ class EqualLoadPlan(PeakPlan):
         return super().forecast() + self._open_loops
 
     def _forecast_open_loops(self) -> list[Forecast]:
-        probes = PROBES_MEAN if self.suite.p99_limit_ms else 0
-        return [
-            Forecast(run_of(self.suite, point, repeat), runs, may_grow=True, may_be_stored=True)
-            for curve in self._curves().values()
-            for point in curve
-            for runs in [1 + probes if point is curve[-1] else 1]
+        known = [
+            Forecast(run_of(self.suite, point, repeat), may_grow=True, may_be_stored=True)
+            for point in chain(*self._curves().values())
             for repeat in range(self.suite.repeats)
         ]
+        return [*known, *self.after_steps()]
+
+    def after_steps(self) -> Iterator[Forecast]:
+        """Yield the probes that are expected, but not yet chosen."""
+        for search, curve in self._fixed_curves().items() if self.suite.p99_limit_ms else ():
+            peak_rps, probes = _expected_peak_rps(search), self._probes(search, curve)
+            runs = self.suite.repeats * (PROBES_MEAN - len(probes))
+            if runs > 0 and not all(map(self._rate_search.measured, [*curve, *probes])):
+                typical = run_of(self.suite, search.at_rate(peak_rps, NEAR_PEAK_SHARE * peak_rps))
+                yield Forecast(typical, runs, may_grow=True, may_be_stored=True)
 
     def with_earlier_results(self, runs: Iterable[RunSpec]) -> list[RunSpec]:
         """Tell each open loop near its peak of that peak, and of the previous rate."""
@@ -83,6 +90,17 @@ class EqualLoadPlan(PeakPlan):
 
     def _curves(self) -> dict[Search, list[RunConfig]]:
         """Return the open loops of each search that has not failed."""
+        curves = self._fixed_curves().items()
+        return {search: curve + self._probes(search, curve) for search, curve in curves}
+
+    def _probes(self, search: Search, curve: Sequence[RunConfig]) -> list[RunConfig]:
+        if not self.suite.p99_limit_ms:
+            return []
+        at_rate = partial(search.at_rate, _expected_peak_rps(search))
+        return list(self._rate_search.probes(search.peak, curve, at_rate))
+
+    def _fixed_curves(self) -> dict[Search, list[RunConfig]]:
+        """Return the open loops that the peaks or the user determine."""
         peaks_rps = {search: _expected_peak_rps(search) for search in self.searches}
         found = {search: rps for search, rps in peaks_rps.items() if not math.isnan(rps)}
         if not found:
@@ -93,9 +111,10 @@ class EqualLoadPlan(PeakPlan):
         curves = {}
         for search, rates_rps in zip(found, self._automatic_rates_rps(ends_rps), strict=True):
             given = [float(rate) for rate in self._asked.values_of(_RATE, search.peak.case) if rate]
-            at_rate = partial(search.at_rate, found[search])
-            curve = [*map(at_rate, given)] or [*_up_to_overload(search, found[search], rates_rps)]
-            curves[search] = [*curve, *self._rate_search.probes(search.peak, curve, at_rate)]
+            if given:
+                curves[search] = [search.at_rate(found[search], rate_rps) for rate_rps in given]
+            else:
+                curves[search] = list(_up_to_overload(search, found[search], rates_rps))
         return curves
 
     def _automatic_rates_rps(self, peaks_rps: Sequence[float]) -> list[list[float]]:

@@ -233,6 +233,10 @@ class PeakPlan(Plan):
         found_points = [point for search in finished for point in search.points()]
         return [found_points + [point for point in self.suite.points() if point.faults]]
 
+    def after_steps(self) -> Iterator[Forecast]:
+        """Yield the runs that the results of the `steps` are expected to add."""
+        return iter(())
+
     def suite_at_peaks(self) -> Suite:
         """Return the suite with the points of all `steps`."""
         return with_points(self.suite, chain(*self.steps()))

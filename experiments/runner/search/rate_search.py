@@ -38,17 +38,17 @@ class RateSearch:
         self, peak: RunConfig, curve: Sequence[RunConfig], at_rate: Callable[[float], RunConfig]
     ) -> Iterator[RunConfig]:
         """Yield the probes up to the first without a result, once peak and curve are measured."""
-        if (at_peak := self._measured(peak)) is None or not at_peak[THROUGHPUT] > 0:
+        if (at_peak := self.measured(peak)) is None or not at_peak[THROUGHPUT] > 0:
             return
-        peak_rps, measured = at_peak[THROUGHPUT], list(map(self._measured, curve))
+        peak_rps, measured = at_peak[THROUGHPUT], list(map(self.measured, curve))
         while all(measured):
             bracket = Bracket.of([*filter(None, measured)], peak_rps, self._suite.p99_limit_ms)
             if (rate_rps := _next_rate_rps(bracket, peak_rps)) is None:
                 return
             yield (probe := at_rate(rate_rps))
-            measured.append(self._measured(probe))
+            measured.append(self.measured(probe))
 
-    def _measured(self, config: RunConfig) -> Point | None:
+    def measured(self, config: RunConfig) -> Point | None:
         """Return the medians of a point, unless a repeat is missing or has failed."""
         runs = (run_of(self._suite, config, repeat) for repeat in range(self._suite.repeats))
         points = [self._points.get(run.run_id) for run in runs]

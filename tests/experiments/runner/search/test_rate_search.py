@@ -1,5 +1,7 @@
 """The search finds the highest rate within a p99 limit, on hosts that queue as M/M/1."""
 
+import re
+
 import numpy as np
 import pytest
 
@@ -50,6 +52,13 @@ def test_the_rate_is_found_to_five_percent_and_only_once(hosts, limit_ms, settin
     assert_highest_rates(hosts.run(p99_limit_ms=limit_ms, **settings), limit_ms)
     assert_highest_rates(paxoscope.load(hosts.folder), limit_ms)
     assert not forecast_of(load_suite(str(hosts.folder / "suite.toml")), hosts.folder)
+
+
+def test_the_progress_expects_the_probes_before_they_are_chosen(hosts, capsys) -> None:
+    hosts.behave = queueing
+    results = hosts.run(protocol="jpaxos", p99_limit_ms=7)
+    totals = list(map(int, re.findall(r"\[\d+/(\d+)\]", capsys.readouterr().err)))
+    assert totals == pytest.approx([len(results.runs)] * len(results.runs), abs=1)
 
 
 def test_an_impossible_limit_costs_one_run_and_dropping_it_restores_the_peak(hosts) -> None:
