@@ -4,10 +4,11 @@ from collections.abc import Iterator
 from typing import assert_never
 
 from actors.notation.formatting import counted, format_three_digits, listed
-from experiments.analysis.comparison_table.answer_form import Answer, Speedup
+from experiments.analysis.comparison_table.answer_form import Answer, Speedup, tied_rivals
 from experiments.analysis.comparison_table.crossover import Crossover, Onset, crossover
 from experiments.analysis.comparison_table.table import ComparisonTable
 from experiments.text.names import Names
+from experiments.text.numbers import measure_name
 
 
 def limit_phrase(limit_ms: float) -> str:
@@ -16,9 +17,9 @@ def limit_phrase(limit_ms: float) -> str:
 
 
 def curve_sentences(table: ComparisonTable, answer: Answer | None) -> Iterator[str]:
-    """Yield who misses the latency limit or, without a limit, where the medians cross."""
-    if table.p99_limit_ms:
-        yield from _missed_limit(table)
+    """Yield who misses the latency limit, where the medians cross, and who else ties."""
+    yield from _missed_limit(table)
+    if not table.has_rates:
         return
     if answer and isinstance(answer.form, Speedup):
         row = answer.form.ends[-1].row
@@ -26,9 +27,12 @@ def curve_sentences(table: ComparisonTable, answer: Answer | None) -> Iterator[s
         row = table.rows[-1]
     else:
         return
-    if found := crossover(table, row):
-        name = Names(table).contender(found.winner.contender)
-        yield f"{name} has the lower median {_onset(found)} requests/s."
+    name = Names(table).contender
+    if not table.p99_limit_ms and (found := crossover(table, row)):
+        yield f"{name(found.winner.contender)} has the lower median {_onset(found)} requests/s."
+    if rivals := tied_rivals(table, row):
+        tied = listed(name(each.contender) for each in (row, *rivals))
+        yield f"{tied} tie in {measure_name(table.question.measure)}."
 
 
 def _onset(found: Crossover) -> str:

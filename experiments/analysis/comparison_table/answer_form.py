@@ -148,6 +148,13 @@ def answer(table: ComparisonTable) -> Answer | None:
     return None
 
 
+def tied_rivals(table: ComparisonTable, row: Row) -> list[Row]:
+    """Return the alternatives that tie with an answer's row, if only the protocol varies."""
+    rivals = (each for each in table.rows if each.baseline and each is not row and not table.keys)
+    ratios = ((each, each.ratio(row, table.question.measure)) for each in rivals)
+    return [each for each, ratio in ratios if ratio and ratio.verdict is Verdict.TIE]
+
+
 def _forms(table: ComparisonTable) -> Sequence[Callable[[_Section], Form | None]]:
     """Return the forms that apply to the subject, the most informative first."""
     subject = table.question.subject

@@ -113,6 +113,13 @@ def test_the_answer_adds_a_conclusive_price() -> None:
     assert "1.5× its median latency at 100 requests/s." in answer(auto())  # noqa: RUF001
 
 
+@pytest.mark.parametrize(("raft_rps", "is_named"), [(590, True), (400, False)])
+def test_the_answer_names_an_alternative_that_ties_with_the_best(raft_rps, is_named) -> None:
+    runs = auto(protocol=["jpaxos", "spaxos", "raft"])
+    runs.loc[runs.eval("protocol == 'raft' and peak_role == 'at'"), "throughput_rps"] = raft_rps
+    assert ("Raft" in answer(runs)) == is_named
+
+
 def test_the_answer_omits_an_inconclusive_price() -> None:
     runs = auto().assign(median_error_share=0.2)
     assert "throughput" in answer(runs)
