@@ -104,7 +104,7 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
     ] = 0.0
     overhead_bytes_per_reply: Annotated[
         float,
-        Label("Overhead per reply"),
+        Label("Overhead per reply", "+{value} per reply"),
         Meta(ge=0, le=1e6, description="extra bytes per reply, which model the reply size"),
         Trait.OVERHEAD,
         MethodsPhrase("{} bytes per reply"),

@@ -16,7 +16,7 @@ from tests.support.sweeps import sweep_of
 RUNS = sweep_of(
     lambda batch_bytes_max, **_: {"throughput_rps": float(batch_bytes_max)},
     batch_bytes_max=[1024, 8192, 65536],
-    window=[1, 2],
+    clients=[1, 2],  # A second setting would make it a map.
     protocol=["jpaxos", "spaxos", "raft"],
 )
 SUITE = Suite(name="synthetic", subject="batch_bytes_max")
