@@ -2,10 +2,9 @@
 // See dashboards/app/pages/result_figures.py.
 
 (globalThis.dash_clientside ??= {}).ratioMaps = {
-    selectCell(clicks, [id], [options]) {
+    selectCell(clicks, [options]) {
         const index = clicks.find(Boolean)?.points[0].customdata;
-        if (options && Number.isInteger(index)) {
-            globalThis.dash_clientside.set_props(id, { value: options[index].value });
-        }
+        if (!options || !Number.isInteger(index)) throw globalThis.dash_clientside.PreventUpdate;
+        return [options[index].value];
     },
 };

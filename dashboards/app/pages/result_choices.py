@@ -178,8 +178,8 @@ def connect(app: Dash) -> None:
     """Open the page with another link when a control changes, or a map's cell is clicked."""
     app.clientside_callback(
         ClientsideFunction("ratioMaps", "selectCell"),
+        Output(_id("cell", ALL), "value"),
         Input({"graph": ALL}, "clickData"),
-        State(_id("cell", ALL), "id"),
         State(_id("cell", ALL), "data"),
         prevent_initial_call=True,
     )
