@@ -20,7 +20,7 @@ from dashboards.figures.drawing.hover import hover_text
 from dashboards.figures.drawing.layout import AUTOMATIC, Layout, Panel, View, place_settings
 from dashboards.figures.drawing.traces import CELLS_AXIS, heat_map, measured_line
 from dashboards.figures.style import theme
-from experiments.analysis import LOADS, swept_settings, within_bound
+from experiments.analysis import LOADS, swept_settings, tuning_candidates, within_bound
 from experiments.schema import (
     MEASURES,
     THROUGHPUT,
@@ -28,6 +28,7 @@ from experiments.schema import (
     as_asked,
     cell,
     has_own_latencies,
+    has_rates,
     points_in,
     varying_settings,
 )
@@ -80,6 +81,8 @@ def best_settings(
     Only the load and the settings that can be tuned differ within a panel. The best ones up to the
     latency `p99_ms_max` are printed, and also marked if it is finite.
     """
+    if math.isfinite(p99_ms_max) and has_rates(points):
+        points = tuning_candidates(points)
     tunable = [key for key in _TUNABLE if key not in (view.rows, view.columns)]
     layout = place_settings(points.assign(peak_role=""), view, x="", pooled=tunable)
     tuned = varying_settings(layout.points, tunable)

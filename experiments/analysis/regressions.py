@@ -8,7 +8,8 @@ differ between A and B, since their effect is what is being compared. Some setti
 machine that differ between A and B, and `Comparison` holds both tables.
 
 A point is judged only by the measures that are compared at its load: a searched peak by its
-throughput, and the reference rate by its latency.
+throughput, and the reference rate by its latency. If both sides have the same p99 limit, the
+highest rate within it is one more point.
 
 The relative change of a measure is B's median divided by A's, less 1. That ratio, its interval and
 the test for a difference match the comparison table.
@@ -27,17 +28,18 @@ from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.points import summarise
 from experiments.analysis.estimates.rate_gap import RATE_GAP, is_off_rate, rate_gaps
 from experiments.analysis.estimates.ratio import Verdict, judge, times_of
+from experiments.analysis.latency_limit import highest_within, p99_limit_ms
 from experiments.analysis.real_hardware import RealHardware
 from experiments.analysis.reference_rate import reference_order
 from experiments.analysis.variation import swept_settings
 from experiments.errors import ArgumentError, InputError
 from experiments.metrics.health import failure_reason
 from experiments.metrics.offered_load import sustained_load
-from experiments.schema.measures import MEASURES
-from experiments.schema.peak_roles import LOWER_LOADS, RATE, as_asked, is_searched_peak
+from experiments.schema.measures import MEASURES, THROUGHPUT
+from experiments.schema.peak_roles import LOWER_LOADS, RATE, as_asked, at_rates, is_searched_peak
 from experiments.schema.points import CHOSEN
 from experiments.schema.rows import Point, Run, cell, runs_in
-from experiments.schema.validity import is_valid_run
+from experiments.schema.validity import is_valid, is_valid_run
 from experiments.storage.store import CONFIGURATION_COLUMNS
 from experiments.suite import AUTO, DEFAULT_POINT_KEYS
 
@@ -176,6 +178,7 @@ def compare(
     - For each of `DECIDING_METRICS`, `<measure>_verdict`; "not measured" unless it is `compared`.
     - `verdict`: the worst of the compared ones, unless the point is lost or only one side has it.
     """
+    with_all_rates = runs_a, runs_b
     runs_a, runs_b = _prepare_for_matching(runs_a, runs_b)
     keys = _matching_keys(runs_a, runs_b)
     points_a, points_b = group_by_point(runs_a, keys), group_by_point(runs_b, keys)
@@ -187,6 +190,7 @@ def compare(
         _compare_point(keys, a, b, _compared_measures(a, b, has_rates=with_rates), threshold)
         for a, b in zip(sides_a, sides_b, strict=True)
     ]
+    rows += _compare_within_limit(*with_all_rates, keys, threshold)
     rows.sort(key=_sort_key)
     return pd.DataFrame(rows)
 
@@ -349,6 +353,34 @@ def _build_sides(runs_by_point: Sequence[Sequence[Run]]) -> list[_Side]:
     """Return a `_Side` for each point, given its runs in A or B."""
     valid_by_point = [list(filter(is_valid_run, runs)) for runs in runs_by_point]
     return list(map(_Side, runs_by_point, valid_by_point, summarise(valid_by_point)))
+
+
+def _compare_within_limit(
+    runs_a: pd.DataFrame, runs_b: pd.DataFrame, keys: Sequence[str], threshold: float
+) -> Iterator[_Row]:
+    """Yield a row for each design's highest rate within the p99 limit that both sides share."""
+    limit_ms = p99_limit_ms(runs_a)
+    if not limit_ms or limit_ms != p99_limit_ms(runs_b):
+        return
+    keys = [key for key in keys if key != "arrival_rate_rps"]
+    sides_a, sides_b = (dict(_sides_within(runs, keys, limit_ms)) for runs in (runs_a, runs_b))
+    for design in sorted(sides_a.keys() & sides_b.keys()):
+        row = _compare_point(keys, sides_a[design], sides_b[design], [THROUGHPUT], threshold)
+        yield row | {"point": f"{row['point'] if keys else ''} p99_limit_ms={limit_ms:g}".strip()}
+
+
+def _sides_within(
+    runs: pd.DataFrame, keys: Sequence[str], limit_ms: float
+) -> Iterator[tuple[_PointKey, _Side]]:
+    """Yield each design's highest rate within a limit. If there is none, its throughput is 0."""
+    open_loops = at_rates(runs[is_valid(runs)])
+    asked = as_asked(open_loops).copy().assign(**{RATE_GAP: rate_gaps(open_loops)})
+    for design, of_design in group_by_point(asked, keys).items():
+        by_rate = group_by_point(pd.DataFrame(of_design), ["arrival_rate_rps"])
+        curve = summarise([by_rate[rate] for rate in sorted(by_rate)])
+        point = highest_within(curve, limit_ms, missing_rps=0.0)
+        repeats = by_rate[point["arrival_rate_rps"],]
+        yield design, _Side(repeats, repeats, point)
 
 
 def _compared_measures(a: _Side, b: _Side, *, has_rates: bool) -> list[str]:

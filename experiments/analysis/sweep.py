@@ -15,7 +15,7 @@ from experiments.analysis.estimates.cell import WARNINGS
 from experiments.analysis.estimates.estimate import is_at_most
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.last_suite import accepted_p99_ms, is_of_last_suite
-from experiments.analysis.latency_limit import at_offered_rates
+from experiments.analysis.latency_limit import tuning_candidates
 from experiments.analysis.regions import latency_by_region
 from experiments.analysis.variation import KEYS, PROTOCOL, matching, rows_of
 from experiments.analysis.warnings.result_checks import at_percentile, check_results
@@ -24,7 +24,7 @@ from experiments.errors import InputError
 from experiments.metrics.window_latency import PERCENTILES
 from experiments.schema import suite_order
 from experiments.schema.measures import MEASURES, P99, THROUGHPUT
-from experiments.schema.peak_roles import BEST, as_asked, at_rates, clients_first
+from experiments.schema.peak_roles import BEST, as_asked, clients_first
 from experiments.schema.points import POINT, varying, varying_settings
 from experiments.schema.rows import points_in
 from experiments.schema.validity import is_valid
@@ -202,8 +202,7 @@ def _measured_like(last: pd.DataFrame, runs: pd.DataFrame) -> pd.DataFrame:
 def _best_trials(points: pd.DataFrame, p99_ms_max: float) -> pd.DataFrame:
     """Return the best point of each case and protocol, marked as chosen by a search."""
     asked = ["suite", "case", PROTOCOL]
-    if suite_order.named_by_suite(points).load:  # Its peaks only guided the search for a rate.
-        points = at_offered_rates(at_rates(points))
+    points = tuning_candidates(points)
     by_search = (varying_settings(trials, POINT) for _, trials in points.groupby(asked))
     by_peak_search = map(str.split, points["tuned"].unique())
     tuned = sorted(dict.fromkeys(chain(*by_search, *by_peak_search)), key=clients_first)

@@ -4,6 +4,7 @@ Each protocol and case of the suite has its own `TuningSearch`, which tries comb
 in turn. This module prints a line per `Trial`, and then a table of the best trials.
 """
 
+import math
 import sys
 from collections.abc import Sequence
 from functools import partial
@@ -14,6 +15,8 @@ from rich.table import Column, Table
 
 from actors.notation.formatting import format_value
 from experiments.analysis.estimates.estimate import Estimate
+from experiments.analysis.last_suite import accepted_p99_ms
+from experiments.analysis.variation import LOADS
 from experiments.cli import options
 from experiments.cli.report import write_report
 from experiments.errors import EXIT_FAILED, InputError
@@ -23,7 +26,7 @@ from experiments.runner.rerun import warn_of_other_hardware
 from experiments.runner.suite_run import Command, print_nothing_to_run
 from experiments.runner.tuning import TuningPlan, TuningSearch, TuningTrial, searches_of
 from experiments.schema.measures import MEASURES
-from experiments.storage.store import ResultsWriter
+from experiments.storage.store import ResultsWriter, read_suite
 from experiments.suite import Suite, load_suite
 from experiments.suite.overrides import Overrides
 from experiments.suite.parsing import check_top_level_value
@@ -49,7 +52,7 @@ def run(
         if key in overrides:
             options.note(f"--set {key} is ignored, because --p99-ms replaces it")
     console = Terminal()
-    load = overrides.get("load", _load_of(path_or_name, overrides))
+    load = overrides.get("load", _load_of(path_or_name, overrides, out))
     of_tune = {"peak": False, "load": load, "p99_limit_ms": 0}
     sweep = prepare_sweep(path_or_name, out, console, {**overrides, **of_tune})
     suite, folder = replace(sweep.suite, p99_ms_max=p99_ms), sweep.folder
@@ -72,12 +75,19 @@ def run(
     return 0 if all(search.best for search in searches) else EXIT_FAILED
 
 
-def _load_of(path_or_name: str, overrides: Overrides) -> str:
-    """Return "auto" if a suite leaves its rates to Paxoscope, and all its points have a peak."""
+def _load_of(path_or_name: str, overrides: Overrides, out: Path | None) -> str:
+    """Return "auto" if a suite leaves its rates to Paxoscope, and all its points have a peak.
+
+    Releases up to 1.0 tuned such a suite with the default clients, and their folders keep those.
+    """
     try:
         suite = load_suite(path_or_name, overrides)
     except InputError:  # Any other problem shows again with a fixed load.
         return ""
+    if accepted_p99_ms(folder := out or suite.default_folder) < math.inf:
+        stored = read_suite(folder)
+        if not {"load", *LOADS} & {*stored, *stored.get("base", ()), *stored.get("axes", ())}:
+            return ""
     return "" if any(point.arrival_rate_rps for point in suite.points()) else suite.load
 
 

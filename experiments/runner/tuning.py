@@ -162,6 +162,9 @@ class TuningPlan(StagedPlan):
         sweep = _rate_search(suite, settings)
         yield plan_of(sweep, self._results)
         loads = sorted(at_peaks(sweep, self._results).points(), key=attrgetter("arrival_rate_rps"))
+        # An earlier sweep in this folder may have replaced some of these rates.
+        run_ids = (run.run_id for load in loads for run in repeats(suite, load))
+        self._results.mark_former_rates(dict.fromkeys(run_ids, 0.0))
         curve = [point for point in self._medians(suite, loads) if point.get("arrival_rate_rps")]
         if any(meets(point, suite.p99_ms_max) for point in curve):
             return [highest_within(curve, suite.p99_ms_max)]

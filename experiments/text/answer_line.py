@@ -145,6 +145,8 @@ class _Writer:
             otherwise = "at their lowest loads"
         elif self._table.p99_limit_ms:
             return [f"at {limit_phrase(self._table.p99_limit_ms)}"]
+        elif is_peak and suite_order.named_by_suite(self._table.points).p99_limit_ms:
+            return ["at the peaks"]  # The rates within the limit are still to come.
         elif MEASURES[measure].compared_at is ComparedAt.RATE_OR_PEAK and is_peak:
             return ["at the highest throughput"]
         elif measure == THROUGHPUT and not is_peak:

@@ -7,8 +7,9 @@ from actors.notation.formatting import counted, format_three_digits, listed
 from experiments.analysis.comparison_table.answer_form import Answer, Speedup, tied_rivals
 from experiments.analysis.comparison_table.crossover import Crossover, Onset, crossover
 from experiments.analysis.comparison_table.table import ComparisonTable
+from experiments.schema.measures import THROUGHPUT
 from experiments.text.names import Names
-from experiments.text.numbers import measure_name
+from experiments.text.numbers import cell_text, measure_name
 
 
 def limit_phrase(limit_ms: float) -> str:
@@ -57,7 +58,12 @@ def _missed_limit(table: ComparisonTable) -> Iterator[str]:
     for contender in table.contenders:
         rows = [row for row in table.rows if row.contender == contender]
         if count := sum(row.misses_limit for row in rows):
-            extent = f" in {count} of {counted(len(rows), 'row')}" if count < len(rows) else ""
+            extent = (
+                f" in {count} of {counted(len(rows), 'combination')}" if count < len(rows) else ""
+            )
             missed.append(names.contender(contender) + extent)
     if missed:
         yield f"No measured rate meets {limit_phrase(table.p99_limit_ms)} for {listed(missed)}."
+        for row in table.rows if not table.keys else ():
+            if (cell := row.cell(THROUGHPUT)).has_number:
+                yield f"{names.contender(row.contender)} reaches {cell_text(cell)} requests/s."

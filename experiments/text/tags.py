@@ -26,6 +26,7 @@ from experiments.storage.presentations import protocol_name
 from experiments.suite.defaults import default_settings
 from experiments.suite.run_config import IMPLIED
 from experiments.text import setting_names
+from experiments.text.curve_sentences import limit_phrase
 from experiments.text.numbers import TIMES
 from experiments.text.places import place_name
 
@@ -226,7 +227,7 @@ def about_runs(sweep: Sweep) -> Iterator[Tag]:
     if (dilation := valid["dilation"][valid["backend"] != "simulation"].max()) > 1:
         yield Tag(f"up to {dilation:g}{TIMES} time dilation")
     if sweep.p99_ms_max < math.inf:
-        yield Tag(f"best with p99 \N{LESS-THAN OR EQUAL TO} {sweep.p99_ms_max:g} ms")
+        yield Tag(f"best with {limit_phrase(sweep.p99_ms_max)}")
     if not sweep.points.empty and (repeats := sweep.points["repeats"]).max() > 1:
         counts = dict.fromkeys([f"{repeats.min():,}", f"{repeats.max():,}"])
         yield Tag("\N{EN DASH}".join(counts) + " repeats")

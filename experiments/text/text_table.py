@@ -337,6 +337,8 @@ def _grouped(groups: Mapping[str, Sequence[Column]]) -> Iterator[Column]:
 
 def _bottleneck(row: Row) -> Text:
     """Return a row's bottleneck and, unless that is a resource, the highest utilization."""
+    if row.misses_limit:
+        return Text("p99 above the limit", point=row.highest)
     cause, share = row.bottleneck.cause, row.highest["busiest_share"]
     is_setting = cause.kind is CauseKind.SETTING and cause in KINDS and cause not in LOAD_CAUSES
     name = setting_names.setting_noun(cause) if is_setting else short_name(row.bottleneck)

@@ -149,7 +149,8 @@ class ComparisonTable:
         self.keys = self._combination if self.is_folded else self._with_load
         """The settings that tell the `rows` of one protocol apart."""
         self.has_rates = has_rates(points)
-        self.p99_limit_ms = p99_limit_ms(points)
+        # The limit applies to the p99 of all regions together, which split points lack.
+        self.p99_limit_ms = 0.0 if REGION in points else p99_limit_ms(points)
 
     @property
     def rows(self) -> Sequence[Row]:

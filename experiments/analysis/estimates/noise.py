@@ -35,6 +35,9 @@ PRIOR_SHARE = 0.1
 SIMULATED_PRIOR_SHARE_MIN = 0.03
 """The smallest prior of a random simulation. A seed may bias a whole run."""
 
+RATE_ERROR = "rate_error_share"
+"""An extra column of the highest rate within a latency limit: the standard error of its log."""
+
 _ERROR_FACTOR = 2
 """A run estimates its own error from only three parts, so the true one may be twice as large."""
 
@@ -73,10 +76,17 @@ class Noise(NamedTuple):
     reach_share: float = 0.0
     """The half-width of a `precision` interval, as a share of the median."""
 
+    @property
+    def standard_error(self) -> float:
+        """The standard error of its logarithm. A 95% interval reaches about two of them."""
+        return math.sqrt(self.variance) + self.reach_share / 2
+
     @classmethod
     def of(cls, point: RunOrPoint, measure: str) -> "Noise":
         """Return the noise of a measure. A row without the columns of `priors` counts as random."""
         columns: Any = point
+        if measure == THROUGHPUT and RATE_ERROR in columns:
+            return cls(columns[RATE_ERROR] ** 2, int(columns["repeats"]))
         prior_column = _PRIOR_COLUMNS.get(measure, "noise_share")
         prior_variance = columns.get(prior_column, columns.get("noise_share", PRIOR_SHARE)) ** 2
         # Repeats of a deterministic run are copies, which cannot narrow its p99 interval.

@@ -3,10 +3,12 @@
 import math
 
 import pandas as pd
+import pytest
 
 from dashboards.export.tables import result_table, to_markdown
-from dashboards.figures import headline
+from dashboards.figures import headline, tuning
 from experiments.analysis.comparison_table.frame import as_frame
+from experiments.analysis.regressions import Comparison
 from experiments.analysis.sweep import Sweep
 from experiments.schema import suite_order
 from experiments.text.headline import headline_of
@@ -84,7 +86,29 @@ def test_a_protocol_that_never_meets_the_limit_is_named_and_has_no_number() -> N
     jpaxos_rps, spaxos_rps = as_frame(sweep.table())["throughput_rps"]
     assert jpaxos_rps == 100
     assert math.isnan(spaxos_rps)
-    assert "S-Paxos" in headline_of(sweep, sweep.table()).answer
+    answer = headline_of(sweep, sweep.table()).answer
+    assert answer.index("S-Paxos") < answer.index("JPaxos") < answer.index("100")
+
+
+def test_flat_curves_near_the_limit_are_inconclusive() -> None:
+    runs = curves().assign(p99_interval_share=0.2)
+    runs["latency_ms_p99"] = (runs["latency_ms_p99"] > 30).map({False: 29.6, True: 30.4})
+    assert as_frame(within(30, runs).table())["vs_protocol_direction"][1] == "open"
+
+
+@pytest.mark.parametrize(("slow_from_rps", "rate_rps"), [(271, 270), (1, 0)])
+def test_compare_fails_if_the_rate_within_the_limit_falls(slow_from_rps, rate_rps) -> None:
+    before, after = within(30).runs, within(30).runs
+    assert Comparison.of(before, after, 5)
+    is_slow = (after["protocol"] == "spaxos") & (after["arrival_rate_rps"] >= slow_from_rps)
+    after.loc[is_slow, "latency_ms_p99"] = 300.0
+    worse = Comparison.of(before, after, 5).regressions.query("compared == 'throughput_rps'")
+    assert worse[["throughput_rps_a", "throughput_rps_b"]].to_numpy().tolist() == [[500, rate_rps]]
+
+
+def test_the_figure_of_tune_leaves_out_the_peaks_like_its_table() -> None:
+    figure = tuning.best_settings(within(0).points, p99_ms_max=1000)
+    assert max(y for trace in figure.data for y in trace.y if y) == 520
 
 
 def test_an_overloaded_rate_never_meets_the_limit() -> None:

@@ -64,5 +64,5 @@ def test_the_live_run_with_the_most_actors_starts_first() -> None:
 
 def test_a_trial_stands_for_the_rest_of_its_search_and_the_runs_at_the_peak() -> None:
     live, simulated = new_plan(replace(PEAK, repeats=2, loads_below_peak=4)).forecast()
-    assert (live.runs, simulated.runs) == (1 + 2 * 5, 2 * 5)
-    assert live.likely_runs > 0
+    assert (live.runs, simulated.runs) == (2 * 5, 2 * 5)
+    assert live.likely_runs == simulated.likely_runs + 1, "a live trial takes time, but is no run"

@@ -115,8 +115,11 @@ def test_the_answer_adds_a_conclusive_price() -> None:
 
 @pytest.mark.parametrize(("raft_rps", "is_named"), [(590, True), (400, False)])
 def test_the_answer_names_an_alternative_that_ties_with_the_best(raft_rps, is_named) -> None:
-    runs = auto(protocol=["jpaxos", "spaxos", "raft"])
-    runs.loc[runs.eval("protocol == 'raft' and peak_role == 'at'"), "throughput_rps"] = raft_rps
+    peaks_rps = {"jpaxos": 300.0, "spaxos": 600.0, "raft": raft_rps}
+    peaks = sweep_of(
+        lambda protocol, **_: {"throughput_rps": peaks_rps[protocol]}, protocol=[*peaks_rps]
+    )
+    runs = at_equal_load(peaks, with_price)
     assert ("Raft" in answer(runs)) == is_named
 
 

@@ -87,6 +87,14 @@ def test_a_failed_probe_leaves_a_bound_until_the_sweep_resumes(hosts) -> None:
     assert_highest_rates(hosts.run(protocol="jpaxos", p99_limit_ms=7), 7)
 
 
+def test_a_folder_that_release_1_0_has_tuned_keeps_its_load(hosts) -> None:
+    settings = {"protocol": "jpaxos", "window": [1, 8]}
+    options = {"p99_ms": 500, "trials": 5, "out": hosts.folder, "address": "local"}
+    tune.run("real_hosts", settings | {"load": "", "revision": 6}, **options)
+    assert tune.run("real_hosts", settings, **options) == 0
+    assert len(hosts.ran) == 2
+
+
 @pytest.mark.parametrize("axes", [{}, {"window": [1, 8]}])
 def test_tune_searches_the_rate_of_an_automatic_suite(hosts, axes) -> None:
     hosts.behave = queueing
