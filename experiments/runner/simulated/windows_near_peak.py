@@ -2,8 +2,9 @@
 
 The peak's windows are known to sustain the rate. Other windows replace them only after beating them
 in a simulation of the whole run. To find a rival, simulations of a part of the run move from the
-peak's windows towards the previous rate's, for as long as the latency falls. All of them use the
-seed of the pilots, so a lucky result is not the one reported.
+peak's windows towards the previous rate's, for as long as the latency falls. If that gains nothing,
+they move towards 1, since fuller batches relieve a CPU. All of them use the seed of the pilots, so
+a lucky result is not the one reported.
 """
 
 import math
@@ -62,14 +63,19 @@ def best_between(
     config: RunConfig, of_peak: Windows, of_previous: Windows, budget_s: float
 ) -> Windows:
     """Return the best windows for a simulated `config`. Rivals share `budget_s` of nominal time."""
-    peak, *rivals = (_Simulation(config, windows) for windows in _path(of_peak, of_previous))
-    best = peak
-    for rival in rivals:
-        budget_s -= PART * rival.nominal_s
-        if budget_s < 0 or TIE_RATIO * rival.latency_s(PART) >= best.latency_s(PART):
+    best = peak = _Simulation(config, of_peak)
+    for last in of_previous, dict.fromkeys(of_peak, 1):
+        for windows in _path(of_peak, last)[1:]:
+            rival = _Simulation(config, windows)
+            if PART * rival.nominal_s > budget_s:
+                break
+            budget_s -= PART * rival.nominal_s
+            if TIE_RATIO * rival.latency_s(PART) >= best.latency_s(PART):
+                break
+            best = rival
+        if best is not peak:
             break
-        best = rival
-    if best is peak:
+    else:
         return of_peak
     # Queues only grow after the first part, so the peak's windows may lose without running on.
     whole_s = best.latency_s(1)
