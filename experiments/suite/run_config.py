@@ -338,7 +338,7 @@ def read_setting(key: str, value: object) -> Value:
 _VALUES_OF_LABELS: Mapping[str, Mapping[str, Value]] = {
     "arrival_rate_rps": {"closed loop": 0.0},
     "protocol_options": {"default options": ""},
-    "hosts_down": {"all hosts up": ""},
+    "hosts_down": {"no host down": ""},
     "groups": {"one per host": 0},
     "hot_host_fraction": {"even": 0.0, "evenly spread": 0.0},
 }

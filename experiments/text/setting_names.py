@@ -46,7 +46,7 @@ _SPECIAL_VALUES: Mapping[tuple[str, Any], str] = {
     ("disk", "none"): "no modelled disk",
     ("disk_mb_s", 0): "unlimited disk",
     ("egress_mbit_s", 0): "unlimited uplink",
-    ("hosts_down", ""): "all hosts up",
+    ("hosts_down", ""): "no host down",
     ("hot_host_fraction", 0): "evenly spread",
     ("ingress_mbit_s", 0): "unlimited downlink",
     ("own_files", ""): "latest code",

@@ -28,7 +28,7 @@ CODE = {"commit": "f" * 40}
             "going from 1 to 8 cores and from 0 to 2 ms jitter",
         ),
         ({"jitter_ms": 2.0, "modelled_cores": 8, "window": 8}, "changing 3 settings"),
-        ({"hosts_down": "2"}, "going from all hosts up to host 2 down"),
+        ({"hosts_down": "2"}, "going from no host down to host 2 down"),
         ({"accept_to": "leader"}, "going from broadcast votes to leader-only votes"),
         (
             {"faults": "1 limit host leader link to 25%"},
