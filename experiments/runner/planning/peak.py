@@ -79,17 +79,24 @@ def _guess_for_real_hosts(sizing: Sizing, config: RunConfig) -> RunConfig:
 
 
 def _fit_batches_to_link(sizing: Sizing, config: RunConfig) -> RunConfig:
-    """Keep batches short on a slow real link.
+    """Keep batches short on a slow real link, and more of them ready than the window holds.
 
     A follower may lag by a number of batches. With long ones, a leader would start to wait for it
-    only after the run.
+    only after the run. Clients that just fill a leader's window move in lockstep, and can leave a
+    fifth of its link unused.
     """
     if not (sizing.has_batches and sizing.survey and sizing.survey.link_mbit_s):
         return config
     link_bytes_per_s = sizing.survey.link_mbit_s / _MBIT_PER_BYTE
     fitting_bytes = link_bytes_per_s * margins.BATCH_INTERVAL_S / max(1, config.replicas - 1)
     sizes = [size for size in _BATCH_SIZES if size <= min(fitting_bytes, _DEFAULT_BATCH_BYTES)]
-    return sizing.change(config, {sizing.batch_settings.size: max(sizes, default=_BATCH_SIZES[0])})
+    size_bytes = max(sizes, default=_BATCH_SIZES[0])
+    config = sizing.change(config, {sizing.batch_settings.size: size_bytes})
+    if sizing.batch_settings.hosts > 1:  # Several senders fill each other's gaps.
+        return config
+    in_window = getattr(config, sizing.batch_settings.window) * sizing.requests_per_batch(config)
+    clients = min(margins.BUFFER_FACTOR * in_window, margins.REAL_CLIENTS_MAX)
+    return sizing.change(config, {"clients": max(config.clients, round_up(clients))})
 
 
 def _choose_options(sizing: Sizing, config: RunConfig) -> RunConfig:

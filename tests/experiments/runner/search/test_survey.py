@@ -43,6 +43,15 @@ def test_a_batch_leaves_a_slow_link_within_20_ms(link_mbit_s: float, batch_bytes
     assert trial.config.batch_bytes_max == batch_bytes
 
 
+@pytest.mark.parametrize(("protocol", "clients"), [("jpaxos", 2 * 4 * 15), ("spaxos", 61)])
+def test_a_link_bound_leader_has_a_second_window_of_requests_waiting(protocol, clients) -> None:
+    survey = PINNED["survey"] | {"link_mbit_s": 100}
+    base = {"protocol": protocol, "request_bytes": 4096}
+    suite = parse({"name": "x", "load": "auto", "survey": survey, "base": base})
+    (trial,) = EqualLoadPlan(suite, {}).ready()
+    assert trial.config.clients == clients
+
+
 def test_a_plain_peak_search_keeps_its_defaults() -> None:
     suite = parse({"name": "x", "peak": True, **PINNED})
     assert fair_settings(PeakPlan(suite, {})) == (0, "leave_behind")
