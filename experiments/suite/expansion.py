@@ -30,7 +30,7 @@ class NearPeak(NamedTuple):
 
     peak: RunConfig
     previous: RunConfig | None
-    """The run at the next lower rate, with its final windows."""
+    """The run at the next lower rate whose final windows differ from the peak's."""
 
 
 class RunSpec(NamedTuple):

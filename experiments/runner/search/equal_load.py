@@ -25,9 +25,10 @@ from experiments.runner.search.rate_search import PROBES_MEAN, RateSearch
 from experiments.schema.rows import Run
 from experiments.suite import RunSpec, Suite, run_of
 from experiments.suite.expansion import NearPeak
-from experiments.suite.run_config import RunConfig, config_of
+from experiments.suite.run_config import WINDOWS, RunConfig, config_of
 
 _RATE = "arrival_rate_rps"
+_windows = attrgetter(*WINDOWS)
 
 
 class EqualLoadPlan(PeakPlan):
@@ -85,7 +86,9 @@ class EqualLoadPlan(PeakPlan):
                     for repeat in range(self.suite.repeats):
                         run_id = run_of(self.suite, point, repeat).run_id
                         near_peak[run_id] = NearPeak(search.peak, previous)
-                previous = next(map(config_of, search.valid_rows(point)), previous)
+                measured = map(config_of, search.valid_rows(point))
+                others = (each for each in measured if _windows(each) != _windows(search.peak))
+                previous = next(others, previous)
         return [run._replace(near_peak=near_peak.get(run.run_id)) for run in runs]
 
     def _curves(self) -> dict[Search, list[RunConfig]]:
