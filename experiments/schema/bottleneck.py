@@ -168,7 +168,7 @@ class Bottleneck(NamedTuple):
     """Whether a replica fell behind while a link was the bottleneck. The `name` omits this."""
     is_pool: bool = False
     """Whether open-loop requests waited for a free client. The `name` omits this, too."""
-    near_limit: str = ""
+    busy_resource: str = ""
     """The `name` of a resource that was nearly saturated, although an offered rate was met."""
 
     @classmethod
@@ -183,7 +183,7 @@ class Bottleneck(NamedTuple):
             return busiest_resource(row)._replace(cause=cause)
         is_busy = cause in LOAD_CAUSES and row.get("busiest_share", 0.0) >= SATURATED_SHARE
         if is_busy and cause is Cause.OFFERED_RATE:
-            return cls(cause, near_limit=row["busiest_resource"])
+            return cls(cause, busy_resource=row["busiest_resource"])
         if is_busy:
             return busiest_resource(row)._replace(is_untuned=True)  # More clients fill its batches.
         return cls(cause, is_pool=cause is Cause.CLIENTS and bool(row.get("arrival_rate_rps")))

@@ -69,7 +69,7 @@ def _waste(bottleneck: Bottleneck) -> str:
 def _describe_offered_rate(row: RunOrPoint) -> str:
     rate = f"the offered rate of {row['arrival_rate_rps']:,.0f} requests/s"
     # So close to saturation, a short run cannot tell which of the two is the bottleneck.
-    if resource := Bottleneck.of(row).near_limit:
+    if resource := Bottleneck.of(row).busy_resource:
         return f"{rate} or the nearly saturated {resource}"
     return rate
 
@@ -95,8 +95,8 @@ def short_name(bottleneck: Bottleneck) -> str:
     """Return a bottleneck for a narrow table, such as "leader's uplink" or "all downlinks"."""
     if bottleneck.is_untuned:
         return f"{short_name(bottleneck.once_tuned)} ({_waste(bottleneck)})"
-    if bottleneck.near_limit:
-        return f"{short_name(Bottleneck.named(bottleneck.near_limit))} (near limit)"
+    if bottleneck.busy_resource:
+        return f"{short_name(Bottleneck.named(bottleneck.busy_resource))} (busy)"
     if bottleneck.cause in LOAD_CAUSES:
         return "client pool" if bottleneck.is_pool else NOT_SATURATED
     match bottleneck.place:

@@ -43,8 +43,8 @@ def _onset(found: Crossover) -> str:
             return f"above about {rates}"
         case Onset.BETWEEN:
             return f"above a crossover between {rates}"
-        case Onset.AT_LATEST:
-            return f"at and above {rates}"
+        case Onset.UNKNOWN:
+            return f"at {' to '.join(map(_rate, found.rates_rps))}"
         case _:
             assert_never(found.onset)
 

@@ -13,6 +13,7 @@ from experiments.schema.points import CHOSEN, FOLDER
 from experiments.schema.rows import Point, cell
 from experiments.storage.presentations import protocol_name
 from experiments.suite import AUTO
+from experiments.suite.run_config import WINDOWS
 from experiments.text import setting_names
 
 RatioOf = Callable[[Row], Ratio | None]
@@ -46,7 +47,9 @@ class Names:
         keys = [key for key in row.highest["tuned"].split() if key != self._table.question.load]
         named = suite_order.named_by_suite(self._table.points)
         if named.load:  # `tune` has chosen among the axes, and peak searches everything else.
-            axes = {*named.axes, *(["dissemination_window"] if "window" in named.axes else [])}
+            # A `window` axis stands for the window that pilots were not free to choose.
+            windows = {*WINDOWS} - {*row.highest["planned"].split()}
+            axes = {*named.axes} - {*WINDOWS} | (windows if {*WINDOWS} & {*named.axes} else set())
             keys = [key for key in keys if key in axes]
         return self._listed(row.highest, keys)
 

@@ -343,7 +343,7 @@ def _bottleneck(row: Row) -> Text:
     is_setting = cause.kind is CauseKind.SETTING and cause in KINDS and cause not in LOAD_CAUSES
     name = setting_names.setting_noun(cause) if is_setting else short_name(row.bottleneck)
     note = ""
-    if row.bottleneck.near_limit:
+    if row.bottleneck.busy_resource:
         note = f"{min(share, 1):.0%}"
     elif share > 0 and cause.kind is not CauseKind.RESOURCE:
         note = f"{short_name(busiest_resource(row.highest))} at {share:.0%}"

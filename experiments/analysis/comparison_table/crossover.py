@@ -9,7 +9,7 @@ from enum import Enum, auto
 from typing import NamedTuple
 
 from experiments.analysis.comparison_table.table import ComparisonTable, Row
-from experiments.analysis.estimates.ratio import Ratio, Verdict
+from experiments.analysis.estimates.ratio import TIE_SHARE, Ratio, Verdict
 from experiments.schema.measures import MEDIAN, THROUGHPUT
 from experiments.schema.peak_roles import AT, RATE
 
@@ -18,11 +18,11 @@ class Onset(Enum):
     """What the measurements say about where the lead begins."""
 
     NEAR = auto()
-    """The medians tie at the rate."""
+    """The medians are level at the rate."""
     BETWEEN = auto()
     """The winner is behind or tied at the first of two rates, and leads from the second."""
-    AT_LATEST = auto()
-    """The winner leads from the rate. Lower rates are inconclusive or were not measured."""
+    UNKNOWN = auto()
+    """The winner leads from the first rate to the last. Lower rates are inconclusive, if any."""
 
 
 class Crossover(NamedTuple):
@@ -50,19 +50,19 @@ def _lead(winner: Row, loser: Row) -> Crossover | None:
     if len(steps) < 2:  # The answer line has the only ratio.
         return None
     steps += _at_lower_peak(winner, loser, above_rps=steps[-1].rate_rps)
-    first_lead = None
+    first_lead, last_rps = None, steps[-1].rate_rps
     while steps and steps[-1].ratio.verdict is Verdict.BETTER:
         first_lead = steps.pop()
     if first_lead is None:
         return None
-    if steps and steps[-1].ratio.verdict is Verdict.TIE:
+    if steps and _ends_level(steps):
         return Crossover(winner, Onset.NEAR, [_closest_tie(steps).rate_rps])
     conclusive = [each for each in steps if each.ratio.verdict is not Verdict.INCONCLUSIVE]
     if conclusive and conclusive[-1].ratio.verdict is not Verdict.BETTER:
         return Crossover(winner, Onset.BETWEEN, [conclusive[-1].rate_rps, first_lead.rate_rps])
     if first_lead.ratio.cell.measure != MEDIAN:  # That would only repeat the ratio of the peaks.
         return None
-    return Crossover(winner, Onset.AT_LATEST, [first_lead.rate_rps])
+    return Crossover(winner, Onset.UNKNOWN, sorted({first_lead.rate_rps, last_rps}))
 
 
 def _at_shared_rates(winner: Row, loser: Row) -> Iterator[_Step]:
@@ -83,6 +83,14 @@ def _at_lower_peak(winner: Row, loser: Row, above_rps: float) -> Iterator[_Step]
     are_measured = all(each.point["peak_role"] == AT for each in peaks)
     if are_measured and gain and gain.verdict.is_clear and lower_rps > above_rps:
         yield _Step(lower_rps, gain)
+
+
+def _ends_level(steps: Sequence[_Step]) -> bool:
+    """Return whether the last medians tie, or are as close right after a clear deficit."""
+    *lower, last = (each.ratio for each in steps)
+    was_behind = bool(lower) and lower[-1].verdict is Verdict.WORSE
+    is_close = not last.verdict.is_clear and abs(last.times.value - 1) < TIE_SHARE
+    return last.verdict is Verdict.TIE or (was_behind and is_close)
 
 
 def _closest_tie(steps: Sequence[_Step]) -> _Step:

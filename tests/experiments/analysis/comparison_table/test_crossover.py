@@ -31,7 +31,7 @@ def curves(*jpaxos_ms: float, **axes) -> Sweep:
         ((10, 12, 40, 60), Onset.BETWEEN, [180, 240]),
         ((10, 10, 11, 12), Onset.BETWEEN, [270, 300]),
         ((40, 10, 40, 60), Onset.BETWEEN, [180, 240]),
-        ((40, 40, 50, 60), Onset.AT_LATEST, [100]),
+        ((40, 40, 50, 60), Onset.UNKNOWN, [100, 300]),
     ],
 )
 def test_the_crossover_is_as_exact_as_the_rates_allow(jpaxos_ms, onset, rates_rps, order) -> None:
@@ -42,11 +42,12 @@ def test_the_crossover_is_as_exact_as_the_rates_allow(jpaxos_ms, onset, rates_rp
     assert (found.winner.protocol, found.onset, found.rates_rps) == ("spaxos", onset, rates_rps)
 
 
-def test_an_inconclusive_rate_widens_the_bracket() -> None:
-    runs = curves(10, 30, 40, 60).runs
+@pytest.mark.parametrize(("jpaxos_ms", "rates_rps"), [(30, [100, 240]), (21, [180])])
+def test_a_noisy_rate_widens_the_bracket_unless_its_medians_meet(jpaxos_ms, rates_rps) -> None:
+    runs = curves(10, jpaxos_ms, 40, 60).runs
     runs["median_error_share"] = 0.5 * (runs["arrival_rate_rps"] == 180)
     table = Sweep(runs).table()
-    assert crossover(table, table.rows[-1]).rates_rps == [100, 240]
+    assert crossover(table, table.rows[-1]).rates_rps == rates_rps
 
 
 def test_the_answer_states_it() -> None:
