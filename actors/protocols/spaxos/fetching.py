@@ -8,8 +8,9 @@ Probes cannot show that a payload is lost, because a coordinator has its own con
 payload is *announced* once the replica of its own host has acknowledged it. That acknowledgement
 takes the same link, so it overtakes a payload in a send queue, but not one that is merely delayed.
 
-1. A delayed link is never much worse than a cut one. A payload that is not announced is fetched
-   after one wait, whatever its coordinator delivers meanwhile.
+1. A delayed link costs little more total throughput than a cut one, although the clients behind it
+   may get far less. A payload that is not announced is fetched after one wait, whatever its
+   coordinator delivers meanwhile.
 2. A saturated link gets no payload twice. A payload that arrives after its announcement reveals a
    send queue. Announced payloads are then not fetched, until one is skipped or none has been
    overtaken for `suspect_timeout_ms`.
