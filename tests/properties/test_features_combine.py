@@ -116,7 +116,7 @@ def run(folder: Path, suite: dict, **settings) -> paxoscope.Results:
     return paxoscope.run(file, out=folder, **settings)
 
 
-@pytest.mark.sampled(every=100)
+@pytest.mark.sampled(every=16)
 @pytest.mark.parametrize("names", covering_set(), ids=", ".join)
 def test_features_combine(names, tmp_path, monkeypatch) -> None:
     ended = {}

@@ -377,7 +377,8 @@ def _loads_of_searches(
     is_kept = (table["peak_role"] != BELOW).to_numpy()
     if not is_kept[is_shown].any():  # The user has chosen only loads below the peaks.
         return table, is_shown, _AT_SOME_LOADS
-    are_open_loops = table["arrival_rate_rps"].all()  # As after `tune`. They are no peaks.
+    # The rates that `tune` finds are no peaks. A table of regions lacks the constant settings.
+    are_open_loops = "arrival_rate_rps" in table and table["arrival_rate_rps"].all()
     return table[is_kept], is_shown[is_kept], "" if are_open_loops else AT_PEAKS
 
 
