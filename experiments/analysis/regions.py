@@ -55,7 +55,8 @@ def latency_by_region(
     valid runs.
     """
     unnamed = [key for key in (*POINT, FOLDER) if key in runs and key not in variants.SETTINGS]
-    searched = ["clients", "tuned", "peak_role"] if "tuned" in runs and runs["tuned"].any() else []
+    is_searched = "tuned" in runs and runs["tuned"].any()
+    searched = ["clients", "arrival_rate_rps", "tuned", "peak_role"] if is_searched else []
     settings = ["protocol", "replicas", *varying_settings(runs, unnamed), *searched]
     settings = list(dict.fromkeys(settings))
     # With these columns, `medians` marks latencies that have no steady value or are only bounds.

@@ -137,6 +137,8 @@ def test_features_combine(names, tmp_path, monkeypatch) -> None:
     assert_loads_are_sustained(results)
     if "load" in top_level:
         assert_reference_rate_is_light(results, features(names))
+        if "regions" in base:
+            assert "peak" not in str(results.figure("latency_by_region").layout.meta["notes"])
 
     first = run(tmp_path / "extended", suite) if varied else results
     faster = run(tmp_path / "faster", suite, **FASTER_LINKS)

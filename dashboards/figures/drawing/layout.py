@@ -377,7 +377,7 @@ def _loads_of_searches(
     is_kept = (table["peak_role"] != BELOW).to_numpy()
     if not is_kept[is_shown].any():  # The user has chosen only loads below the peaks.
         return table, is_shown, _AT_SOME_LOADS
-    # The rates that `tune` finds are no peaks. A table of regions lacks the constant settings.
+    # Reference rates are no peaks, and neither are the rates that `tune` finds.
     are_open_loops = "arrival_rate_rps" in table and table["arrival_rate_rps"].all()
     return table[is_kept], is_shown[is_kept], "" if are_open_loops else AT_PEAKS
 
