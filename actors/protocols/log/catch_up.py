@@ -48,6 +48,8 @@ class CatchUp(Part):
 
         A higher position at the next timer shows that decisions arrive.
         """
+        self._queried_from: Instance = 0
+        """This replica's position when it sent its last query."""
         self._target: Instance = 0
         """The position to reach: the highest of any replica when the catch-up began.
 
@@ -125,7 +127,7 @@ class CatchUp(Part):
 
     def _request(self, holders: list[ReplicaId], now: float) -> None:
         """Request a burst of the missing decisions from one of the `holders`."""
-        self._progress_mark = self._log.first_undecided
+        self._progress_mark = self._queried_from = self._log.first_undecided
         self._in_order_until = -inf
         self._burst.begin(now, is_repeated=self._queries.is_queried(CATCH_UP))
         receiver = self._queries.choose_receiver(CATCH_UP, holders, now)
@@ -184,13 +186,14 @@ class CatchUp(Part):
             self._learn(message)
         # `message` is the last response that was applied. It `is_continued` if its burst has more.
         is_queried = self._queries.is_queried(CATCH_UP)
+        missing_from = self._queried_from if is_queried else undecided_before
         if message.is_continued and is_queried and self._ahead(leader):
             # The query stays in flight, and the rest of its burst gets a new timeout.
             self._progress_mark = self._log.first_undecided
             self._queries.record_part(CATCH_UP, now)
-        elif undecided_before < self._log.first_undecided:
-            # The burst has ended, or its rest is not needed. Only a response with new decisions
-            # completes a query, because any other may be a duplicate from an earlier query.
+        elif missing_from < message.first + len(message.values):
+            # The burst has ended, or its rest is not needed. Only decisions that the query asked
+            # for complete it, because any others are a duplicate from an earlier query.
             if is_queried:
                 self._queries.complete(CATCH_UP, now)
                 self._burst.end(now)

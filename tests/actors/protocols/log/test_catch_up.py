@@ -133,6 +133,25 @@ def test_the_next_query_follows_a_full_response_immediately() -> None:
     assert nodes.ordered(2) == VALUES
 
 
+def test_a_burst_that_ends_with_a_known_decision_completes_its_query() -> None:
+    """In Mencius, every other response may hold only skips, which their owner has announced."""
+    values = [b"%d" % i for i in range(8)]
+    nodes = OrderingCluster(Config(replicas=3, window=8, frame_bytes_max=16))
+    nodes.lose()
+    nodes.propose(0, *values)
+    missed = nodes.lose(Propose, to=R2)
+    nodes.settle(without=lambda envelope: envelope.receiver == R2)
+    nodes.arrive([missed[4]])
+    for each in R0, R1:
+        nodes.expire(each, "heartbeat")
+    nodes.deliver(Alive, to=R2)
+    nodes.expire(R2, CATCH_UP)
+    for _ in range(2):  # One response, and then a burst of four.
+        nodes.deliver(CatchUpQuery)
+        nodes.deliver(CatchUpResponse)
+    assert [envelope.message.first for envelope in nodes.on_wire(CatchUpQuery)] == [5]
+
+
 def test_unanswered_queries_back_off() -> None:
     """The response may be queued behind other messages."""
     nodes = lagging()
