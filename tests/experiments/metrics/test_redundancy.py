@@ -8,6 +8,7 @@ import pytest
 
 from actors.protocols.registry import replicated_protocols
 from experiments.analysis.warnings.result_checks import check_results
+from experiments.suite.run_config import BIN_S
 from tests.benchmarks import catch_up
 from tests.properties.drawn import row
 from tests.support.simulated import point
@@ -95,7 +96,8 @@ def test_a_distant_follower_catches_up_under_load_at_half_the_speed_of_its_link(
     timing = catch_up.measure(protocol, needs_snapshot=needs_snapshot)
     assert timing.snapshots == needs_snapshot
     catch_up_s = round(timing.catch_up_s, 6)  # A sum of bins, which may be exactly the bound.
-    assert catch_up_s <= 2 * timing.link_s + 4 * catch_up.ROUND_TRIP_S
+    sampled_late_s = BIN_S  # The replica counts as behind until its next sample.
+    assert catch_up_s <= 2 * timing.link_s + 4 * catch_up.ROUND_TRIP_S + sampled_late_s
 
 
 @pytest.mark.long
