@@ -19,11 +19,9 @@ class PointWindows:
 
     def apply(self, run: RunSpec) -> RunSpec:
         """Return a run with the windows of its point, if a repeat has succeeded."""
-        keys = run.config.planned.split()
-        if not keys or (earlier := self._by_point.get(_point(run.config))) is None:
+        if not run.config.planned or (earlier := self._by_point.get(_point(run.config))) is None:
             return run
-        config = replace(run.config, **{key: getattr(earlier, key) for key in keys})
-        return run._replace(config=config, has_final_windows=True)
+        return run.with_windows_of(earlier)
 
     def add(self, row: Run) -> None:
         """Remember the windows of a run that has just ended."""

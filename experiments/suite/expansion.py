@@ -50,6 +50,11 @@ class RunSpec(NamedTuple):
     """Whether its planned windows are already chosen, so that it needs no pilots."""
     near_peak: NearPeak | None = None
 
+    def with_windows_of(self, earlier: RunConfig) -> "RunSpec":
+        """Return this run with its planned windows taken from an earlier one."""
+        windows = {key: getattr(earlier, key) for key in self.config.planned.split()}
+        return self._replace(config=replace(self.config, **windows), has_final_windows=True)
+
 
 def expand(suite: Suite) -> list[RunSpec]:
     """Return every run of `suite`: the first repeat of all points, then the second, and so on.

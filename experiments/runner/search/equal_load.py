@@ -77,19 +77,29 @@ class EqualLoadPlan(PeakPlan):
                 yield Forecast(typical, runs, may_grow=True, may_be_stored=True)
 
     def with_earlier_results(self, runs: Iterable[RunSpec]) -> list[RunSpec]:
-        """Tell each open loop near its peak of that peak, and of the previous rate."""
-        near_peak = {}
-        for search, curve in self._curves().items():
-            previous, near_rps = None, NEAR_PEAK_SHARE * search.peak_rps
-            for point in sorted(curve, key=attrgetter(_RATE)):
-                if point.arrival_rate_rps >= near_rps and search.has_peak:
-                    for repeat in range(self.suite.repeats):
-                        run_id = run_of(self.suite, point, repeat).run_id
-                        near_peak[run_id] = NearPeak(search.peak, previous)
-                measured = map(config_of, search.valid_rows(point))
-                others = (each for each in measured if _windows(each) != _windows(search.peak))
-                previous = next(others, previous)
-        return [run._replace(near_peak=near_peak.get(run.run_id)) for run in runs]
+        """Tell each open loop what earlier runs have shown about its windows."""
+        informed = {
+            run.run_id: run
+            for search, curve in self._curves().items()
+            for run in self._runs_along(search, curve)
+        }
+        return [informed.get(run.run_id, run) for run in runs]
+
+    def _runs_along(self, search: Search, curve: Sequence[RunConfig]) -> Iterator[RunSpec]:
+        """Yield the runs of a curve. A correction keeps the windows of the attempt it replaces."""
+        peak, peak_rps, previous = search.peak, _expected_peak_rps(search), None
+        for point in sorted(curve, key=attrgetter(_RATE)):
+            is_near = search.has_peak and point.arrival_rate_rps >= NEAR_PEAK_SHARE * peak_rps
+            first_attempt = search.first_attempt_at_rate(peak_rps, point.arrival_rate_rps)
+            measured = next(map(config_of, search.valid_rows(first_attempt)), None)
+            for repeat in range(self.suite.repeats):
+                run = run_of(self.suite, point, repeat)
+                if measured is not None:
+                    yield run.with_windows_of(measured)
+                elif is_near:
+                    yield run._replace(near_peak=NearPeak(peak, previous))
+            if measured is not None and _windows(measured) != _windows(peak):
+                previous = measured
 
     def _curves(self) -> dict[Search, list[RunConfig]]:
         """Return the open loops of each search that has not failed."""

@@ -150,9 +150,12 @@ class Search:
 
     def at_rate(self, peak_rps: float, rate_rps: float) -> RunConfig:
         """Return the settings of an open loop with the design of the `peak`."""
+        return self._corrected(self.first_attempt_at_rate(peak_rps, rate_rps))
+
+    def first_attempt_at_rate(self, peak_rps: float, rate_rps: float) -> RunConfig:
+        """Return the settings of `at_rate` before any correction."""
         is_precise = self._suite.precision > 0
-        point = self._settings.at_rate(self.peak, peak_rps, rate_rps, is_precise=is_precise)
-        return self._corrected(point)
+        return self._settings.at_rate(self.peak, peak_rps, rate_rps, is_precise=is_precise)
 
     def urgency(self) -> float:
         """Return the priority of the `next` trial.

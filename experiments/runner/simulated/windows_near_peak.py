@@ -1,10 +1,10 @@
 """Chooses the windows of an open loop near the peak, where short pilots cannot see an overload.
 
 The peak's windows are known to sustain the rate. Other windows replace them only after beating them
-in a simulation of the whole run. To find a rival, simulations of a part of the run move from the
-peak's windows towards the previous rate's, for as long as the latency falls. If that gains nothing,
-they move towards 1, since fuller batches relieve a CPU. All of them use the seed of the pilots, so
-a lucky result is not the one reported.
+in a simulation of the whole run. To find a rival, simulations of a part of the run move one window
+at a time from the peak's value towards the previous rate's, for as long as the latency falls. If
+that gains nothing, they move it towards 1, since fuller batches relieve a CPU. All of them use the
+seed of the pilots, so a lucky result is not the one reported.
 """
 
 import math
@@ -14,6 +14,7 @@ from msgspec.structs import replace
 
 from actors.simulation.pilot import PilotRun
 from actors.simulation.run import SimulationError
+from experiments.model.capacity import batch_settings
 from experiments.runner.planning import simulation_cost
 from experiments.runner.simulated.window_scan import (
     SEED,
@@ -25,8 +26,8 @@ from experiments.suite.run_config import RunConfig
 
 Windows = dict[str, int]
 
-MOVES = 3
-"""The number of equal factors that lead from the peak's windows to the previous rate's."""
+MOVES_MAX = 3
+"""The most equal factors that lead from the peak's window to the previous rate's."""
 
 PART = 0.2
 """The share of the run's requests by which a rival is chosen."""
@@ -64,18 +65,21 @@ def best_between(
 ) -> Windows:
     """Return the best windows for a simulated `config`. Rivals share `budget_s` of nominal time."""
     best = peak = _Simulation(config, of_peak)
-    for last in of_previous, dict.fromkeys(of_peak, 1):
-        for windows in _path(of_peak, last)[1:]:
-            rival = _Simulation(config, windows)
-            if PART * rival.nominal_s > budget_s:
+    # The window that batches requests has a narrow optimum. One for ids only has to be wide enough.
+    for key in sorted(of_peak, key=lambda key: key != batch_settings(config).window):
+        start = best
+        for path in _paths(of_peak[key], of_previous[key]):
+            for window in path:
+                rival = _Simulation(config, start.windows | {key: window})
+                if PART * rival.nominal_s > budget_s:
+                    break
+                budget_s -= PART * rival.nominal_s
+                if TIE_RATIO * rival.latency_s(PART) >= best.latency_s(PART):
+                    break
+                best = rival
+            if best is not start:
                 break
-            budget_s -= PART * rival.nominal_s
-            if TIE_RATIO * rival.latency_s(PART) >= best.latency_s(PART):
-                break
-            best = rival
-        if best is not peak:
-            break
-    else:
+    if best is peak:
         return of_peak
     # Queues only grow after the first part, so the peak's windows may lose without running on.
     whole_s = best.latency_s(1)
@@ -84,15 +88,17 @@ def best_between(
     )
 
 
-def _path(first: Windows, last: Windows) -> list[Windows]:
-    """Return distinct windows from `first` to `last`. A path that narrows them goes on to 1."""
-    ends = [(first, last)]
-    if math.prod(last.values()) < math.prod(first.values()):
-        ends.append((last, dict.fromkeys(first, 1)))
-    steps = (step for start, end in ends for step in _between(start, end))
-    return [dict(zip(first, values, strict=True)) for values in dict.fromkeys(steps)]
+def _paths(of_peak: int, of_previous: int) -> Iterator[list[int]]:
+    """Yield the values to try for one window. The last path narrows it down to 1."""
+    to_previous = _steps(of_peak, of_previous)
+    if to_previous and of_previous < of_peak:
+        yield to_previous + _steps(of_previous, 1)
+    else:
+        yield to_previous
+        yield _steps(of_peak, 1)
 
 
-def _between(start: Windows, end: Windows) -> Iterator[tuple[int, ...]]:
-    for move in range(MOVES + 1):
-        yield tuple(round(start[key] * (end[key] / start[key]) ** (move / MOVES)) for key in start)
+def _steps(start: int, end: int) -> list[int]:
+    """Return the values after `start`, up to `end`: factors of about 2, or larger if it is far."""
+    moves = min(MOVES_MAX, round(abs(math.log2(end / start))))
+    return [round(start * (end / start) ** (move / moves)) for move in range(1, moves + 1)]

@@ -1,8 +1,12 @@
 """A search applies the fix for a warning about a value that it has chosen, at most twice."""
 
+from itertools import count
+
 import pytest
+from msgspec.structs import replace
 
 from experiments.storage import store
+from tests.support.fake_backend import FakeBackend
 from tests.support.fake_real_hosts import served
 
 pytestmark = pytest.mark.system
@@ -51,6 +55,20 @@ def test_a_backlog_from_the_warm_up_is_corrected(hosts) -> None:
     results = hosts.run(protocol="jpaxos")
     assert results.runs.query("arrival_rate_rps == 20_000")["warmup_s"].min() >= 3
     assert "draining-backlog" not in set(results.warnings["rule"])
+
+
+def test_a_correction_keeps_the_windows_of_its_first_attempt(hosts, monkeypatch) -> None:
+    def run_all(backend, runs):
+        for run in runs:
+            if run.config.planned and not run.has_final_windows:
+                run = run._replace(config=replace(run.config, window=next(chosen)))
+            yield from finish(backend, [run])
+
+    chosen, finish = count(5), FakeBackend.run_all
+    monkeypatch.setattr(FakeBackend, "run_all", run_all)
+    hosts.behave = retrying(timeout_ms=5000)
+    hosts.run(**ONE_RATE)
+    assert [config.window for config in hosts.ran if config.arrival_rate_rps] == [5, 5]
 
 
 def test_a_value_of_the_user_stays_and_gets_the_warning(hosts) -> None:
