@@ -49,9 +49,15 @@ def p99_limit_ms(table: pd.DataFrame) -> float:
     return named_by_suite(table).p99_limit_ms if has_rates(table) else 0.0
 
 
+def is_sustained(point: Point) -> bool:
+    """Return whether a point is an open loop that kept its rate, and left no replica behind."""
+    is_open_loop = bool(point.get("arrival_rate_rps"))
+    return is_open_loop and not (is_off_rate(point, P99) or is_unsustainable(point))
+
+
 def meets(point: Point, limit_ms: float) -> bool:
     """Return whether an open loop sustained its rate, with a p99 of at most the limit."""
-    return _is_sustained(point) and is_at_most(point, P99, limit_ms)
+    return is_sustained(point) and is_at_most(point, P99, limit_ms)
 
 
 def highest_within(curve: Sequence[Point], limit_ms: float, missing_rps: float = math.nan) -> Point:
@@ -61,7 +67,7 @@ def highest_within(curve: Sequence[Point], limit_ms: float, missing_rps: float =
     spans the rates at which the ends of the p99's interval meet the limit. If no rate meets it,
     return the first point with a throughput of `missing_rps`.
     """
-    sustained = [each for each in curve if each["arrival_rate_rps"] and _is_sustained(each)]
+    sustained = list(filter(is_sustained, curve))
     met = [each for each in sustained if meets(each, limit_ms)]
     if not met:
         return as_point({**curve[0], **dict.fromkeys(THROUGHPUT_COLUMNS, missing_rps)})
@@ -80,7 +86,7 @@ def tuning_candidates(points: pd.DataFrame) -> pd.DataFrame:
     if not named_by_suite(points).load:
         return points
     open_loops = at_rates(points)
-    sustained = open_loops.loc[list(map(_is_sustained, points_in(open_loops)))]
+    sustained = open_loops.loc[list(map(is_sustained, points_in(open_loops)))]
     return sustained.assign(**dict.fromkeys(THROUGHPUT_COLUMNS, sustained["arrival_rate_rps"]))
 
 
@@ -100,7 +106,3 @@ def _crossing_rps(curve: Sequence[Point], limit_ms: float) -> float:
     around = slice(max(last, 0), last + 2)
     rates_rps = [point["arrival_rate_rps"] for point in steady[around]]
     return float(np.interp(limit_ms, p99s_ms[around], rates_rps))
-
-
-def _is_sustained(point: Point) -> bool:
-    return not (is_off_rate(point, P99) or is_unsustainable(point))

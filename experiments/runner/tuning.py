@@ -29,7 +29,7 @@ from actors.runtime.cores import available_cores
 from actors.systems.registry import find_protocol
 from experiments.analysis.estimates.estimate import is_at_most
 from experiments.analysis.estimates.points import summarise
-from experiments.analysis.latency_limit import highest_within, meets
+from experiments.analysis.latency_limit import highest_within, is_sustained, meets
 from experiments.errors import InputError
 from experiments.runner.plan import Forecast, Plan, StagedPlan
 from experiments.runner.search.equal_load import EqualLoadPlan
@@ -165,7 +165,7 @@ class TuningPlan(StagedPlan):
         # An earlier sweep in this folder may have replaced some of these rates.
         run_ids = (run.run_id for load in loads for run in repeats(suite, load))
         self._results.mark_former_rates(dict.fromkeys(run_ids, 0.0))
-        curve = [point for point in self._medians(suite, loads) if point.get("arrival_rate_rps")]
+        curve = list(filter(is_sustained, self._medians(suite, loads)))
         if any(meets(point, suite.p99_ms_max) for point in curve):
             return [highest_within(curve, suite.p99_ms_max)]
         return curve[:1] or summarise([[]])

@@ -169,19 +169,15 @@ def _forms(table: ComparisonTable) -> Sequence[Callable[[_Section], Form | None]
     return _cost, _speedup, _tie
 
 
-def _is_sustainable(ratio: Ratio) -> bool:
-    return not (is_unsustainable(ratio.cell.point) or is_unsustainable(ratio.base.point))
-
-
 def _against_baseline(curve: Sequence[Row], measure: str) -> list[Compared]:
     ratios = ((row, row.ratio(row.baseline, measure)) for row in curve)
-    return [Compared(row, ratio) for row, ratio in ratios if ratio and _is_sustainable(ratio)]
+    return [Compared(row, ratio) for row, ratio in ratios if ratio and ratio.is_sustainable]
 
 
 def _skips_clear_ratio(section: _Section) -> bool:
     """Return whether an unsustainable point has a clear ratio, which could contradict a range."""
     ratios = (row.ratio(row.baseline, section.measure) for curve in section.curves for row in curve)
-    return any(each and each.verdict.is_clear and not _is_sustainable(each) for each in ratios)
+    return any(each and each.verdict.is_clear and not each.is_sustainable for each in ratios)
 
 
 def _speedup(section: _Section) -> Speedup | None:
@@ -284,7 +280,7 @@ def _cost(section: _Section) -> Cost | None:
 def _no_cost(section: _Section) -> Cost | None:
     """State that the last value ties with the first, for every protocol."""
     ratios = ((row, row.ratio(row.origin, section.measure)) for *_, row in section.curves)
-    changes = [Compared(row, ratio) for row, ratio in ratios if ratio and _is_sustainable(ratio)]
+    changes = [Compared(row, ratio) for row, ratio in ratios if ratio and ratio.is_sustainable]
     is_complete = len(changes) == len(section.curves)
     return Cost(changes) if is_complete and Cost(changes).is_tie else None
 
@@ -299,7 +295,7 @@ def _changes_by_value(section: _Section, measure: str) -> Iterator[list[Compared
         if ratio := row.ratio(row.origin, measure):
             by_value[tuple(row.settings.values())].append(Compared(row, ratio))
     for changes in by_value.values():
-        quotable = [each for each in changes if _is_sustainable(each.ratio)]
+        quotable = [each for each in changes if each.ratio.is_sustainable]
         is_complete = len(changes) == len(section.curves)
         if is_complete and all(_is_telling(each.ratio, section.measure) for each in quotable):
             yield quotable

@@ -14,7 +14,6 @@ from experiments.analysis.estimates.cell import Cell
 from experiments.analysis.estimates.ratio import Ratio, Verdict
 from experiments.analysis.variation import KEYS
 from experiments.schema import suite_order
-from experiments.schema.bottleneck import is_unsustainable
 from experiments.schema.measures import MEDIAN, THROUGHPUT
 from experiments.schema.peak_roles import is_searched_peak
 from experiments.suite import AUTO
@@ -133,8 +132,7 @@ class RatioMap:
         return [
             Compared(row, ratio)
             for row, ratio in self.ratios(measure)
-            if ratio.verdict is not Verdict.INCONCLUSIVE
-            if not (is_unsustainable(ratio.cell.point) or is_unsustainable(ratio.base.point))
+            if ratio.verdict is not Verdict.INCONCLUSIVE and ratio.is_sustainable
         ]
 
 

@@ -15,6 +15,7 @@ from experiments.analysis.estimates.duets import measure_to_compare
 from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.noise import Noise, ends_of_ratio
 from experiments.analysis.estimates.rate_gap import is_off_rate
+from experiments.schema.bottleneck import is_unsustainable
 from experiments.schema.measures import DOWNTIME, THROUGHPUT, quotient
 from experiments.schema.rows import RunOrPoint, as_point, cell
 
@@ -84,6 +85,11 @@ class Ratio(NamedTuple):
     def has_number(self) -> bool:
         """Whether `times` is known."""
         return math.isfinite(self.times.value)
+
+    @property
+    def is_sustainable(self) -> bool:
+        """Whether neither point leaves a replica or its disk behind."""
+        return not (is_unsustainable(self.cell.point) or is_unsustainable(self.base.point))
 
     @property
     def difference(self) -> float:

@@ -58,14 +58,15 @@ def test_a_backlog_from_the_warm_up_is_corrected(hosts) -> None:
 
 
 def test_a_correction_keeps_the_windows_of_its_first_attempt(hosts, monkeypatch) -> None:
-    def run_all(backend, runs):
-        for run in runs:
-            if run.config.planned and not run.has_final_windows:
-                run = run._replace(config=replace(run.config, window=next(chosen)))
-            yield from finish(backend, [run])
+    def piloted(run):
+        if run.has_final_windows or not run.config.planned:
+            return run
+        return run._replace(config=replace(run.config, window=next(windows)))
 
-    chosen, finish = count(5), FakeBackend.run_all
-    monkeypatch.setattr(FakeBackend, "run_all", run_all)
+    windows, run_all = count(5), FakeBackend.run_all
+    monkeypatch.setattr(
+        FakeBackend, "run_all", lambda self, runs: run_all(self, map(piloted, runs))
+    )
     hosts.behave = retrying(timeout_ms=5000)
     hosts.run(**ONE_RATE)
     assert [config.window for config in hosts.ran if config.arrival_rate_rps] == [5, 5]

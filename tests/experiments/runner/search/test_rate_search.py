@@ -8,6 +8,7 @@ import pytest
 import paxoscope
 from actors.protocols.clients.latency_histogram import buckets_of
 from experiments.cli import tune
+from experiments.errors import EXIT_FAILED
 from experiments.runner.progress.suite_estimate import forecast_of
 from experiments.suite import load_suite
 from tests.support.fake_real_hosts import PEAKS_RPS, served
@@ -104,3 +105,10 @@ def test_tune_searches_the_rate_of_an_automatic_suite(hosts, axes) -> None:
     assert_highest_rates(paxoscope.load(hosts.folder), 7)
     assert len(paxoscope.load(hosts.folder).table()) == 1
     assert "timeout" not in repr(paxoscope.load(hosts.folder)), "only the axes are named"
+
+
+def test_tune_names_no_rate_that_the_hosts_did_not_keep(hosts) -> None:
+    hosts.behave = lambda config: served(config, 1.3 * config.arrival_rate_rps or None)
+    options = {"p99_ms": 7, "trials": 5, "out": hosts.folder, "address": "local"}
+    settings = {"protocol": "jpaxos", "warmup_s": 1, "duration_s": 1}
+    assert tune.run("real_hosts", settings, **options) == EXIT_FAILED
