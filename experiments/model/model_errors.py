@@ -78,6 +78,7 @@ class Situation(Enum):
     DISTANCE = "distance"
     DISK = "disk"
     LAN = "LAN"
+    POLLING = "polling"
     # The results of earlier releases only name the model's bottleneck.
     LINK_OF_MODEL = "link of the model"
     CPU_OF_MODEL = "CPU of the model"
@@ -102,6 +103,7 @@ _SITUATION_WORDS = {
     Situation.DISTANCE: "the distance dominates",
     Situation.DISK: "a slow disk dominates",
     Situation.LAN: "a LAN is lightly loaded",
+    Situation.POLLING: "the system polls for replies every 10 ms",
     Situation.LINK_OF_MODEL: "a link limits the model",
     Situation.CPU_OF_MODEL: "a CPU limits the model",
 }

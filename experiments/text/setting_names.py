@@ -65,6 +65,9 @@ _OWN_PHRASES = {
 }
 """The phrases that no template gives."""
 
+_CASE_LABELS = {("designs", "turns"): "rotating owners", ("slow_hosts", "turns"): "rotating owners"}
+"""Today's terms for the cases of built-in suites, whose released names must stay."""
+
 LINK_RATE = Label("Link rate", "{value} links")
 """The label of the uplink where it stands for both directions."""
 
@@ -120,6 +123,13 @@ def value_texts(
         titles = sweep_titles(points)
         short = shorten_apart(map(format_value, titles.values()), _TITLE_LENGTH_MAX)
         texts |= {name: text for name, text in zip(titles, short, strict=True) if name in texts}
+    if key == "case" and points is not None and "suite" in points:
+        suites = set(points["suite"])
+        texts |= {
+            case: label
+            for (suite, case), label in _CASE_LABELS.items()
+            if suite in suites and case in texts and label not in texts
+        }
     if 0 in texts and _label(key, points) is LINK_RATE:
         texts[0] = "unlimited links"
     if key == "disk" and "none" in texts and points is not None:

@@ -31,6 +31,7 @@ STATED = {
         MEANS[Situation.LINK],
         MEANS[Situation.DISTANCE],
         MEANS[Situation.LAN],
+        MEANS[Situation.POLLING],
         FAULTS[FaultMeasure.AFTER],
         FAULTS[FaultMeasure.DURING],
         PEAKS[Situation.SLOW_LINK],

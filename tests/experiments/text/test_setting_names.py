@@ -3,6 +3,7 @@
 from collections import Counter
 from typing import Any
 
+import pandas as pd
 import pytest
 
 from experiments.analysis.variation import KEYS, SETTINGS
@@ -51,3 +52,9 @@ def test_different_schedules_have_different_names() -> None:
 def test_no_two_settings_have_one_heading() -> None:
     headings = Counter(map(setting_names.setting_heading, KEYS))
     assert [heading for heading, count in headings.items() if count > 1] == []
+
+
+@pytest.mark.parametrize(("suite", "text"), [("slow_hosts", "rotating owners"), ("mine", "turns")])
+def test_only_a_built_in_case_is_shown_by_the_term_for_its_design(suite: str, text: str) -> None:
+    points = pd.DataFrame({"suite": [suite], "case": ["turns"]})
+    assert setting_names.value_texts("case", ["turns"], points) == {"turns": text}
