@@ -1,6 +1,7 @@
 """The two axes of a first-screen figure, with readable labels and units."""
 
 import math
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any
@@ -14,7 +15,7 @@ from dashboards.figures.drawing.facets import can_share, setting_axis
 from dashboards.figures.drawing.grid import Json, wrapped
 from dashboards.figures.drawing.layout import Layout, Panel
 from dashboards.figures.style import theme
-from experiments.analysis import LOADS, PEAK, REGION, Floats
+from experiments.analysis import LOADS, PEAK, PROTOCOL, REGION, Floats
 from experiments.schema import MEASURES, MEDIAN, THROUGHPUT, has_rates
 from experiments.text import round_significant, setting_heading, value_texts
 
@@ -45,10 +46,11 @@ class SettingAxis:
         self._key = layout.x or REGION
         self.has_scale = layout.is_x_numeric and layout.has_lines
         self._names: Mapping[str, str] = {}
+        self._contenders = _uneven_contenders(layout)
         if self.has_scale:
             self.layout = _scale(layout)
         else:
-            labels = {label: label for label in layout.x_labels}
+            labels = {label: label for label in self._contenders or layout.x_labels}
             if not layout.x:
                 labels = value_texts(REGION, sorted(set(points[REGION])))
             length = max(8, _TICK_CHARACTERS // (layout.shape[1] * len(labels)))
@@ -60,6 +62,8 @@ class SettingAxis:
 
     def places(self, curve: Curve) -> list[Any]:
         """Return where the points of a curve are on this axis."""
+        if self._contenders:
+            return [self._names[curve.name]] * len(curve.rows)
         if not self.has_scale:
             column = curve.rows[REGION if self._key == REGION else "x_label"]
             return [self._names[each] for each in column]
@@ -93,6 +97,15 @@ class ThroughputAxis:
     def places(self, curve: Curve) -> list[Any]:
         """Return where the points of a curve are on this axis."""
         return curve.rows[self._column].tolist()
+
+
+def _uneven_contenders(layout: Layout) -> list[str]:
+    """Return the curves' names if groups by protocol would differ in size, and so leave gaps."""
+    curves = {curve.name: curve for panel in layout.panels for curve in panel.curves}
+    if layout.x != PROTOCOL or any(curve.is_baseline for curve in curves.values()):
+        return []
+    sizes = Counter(curve.protocol for curve in curves.values())
+    return list(curves) if len(set(sizes.values())) > 1 else []
 
 
 def _scale(layout: Layout) -> Json:

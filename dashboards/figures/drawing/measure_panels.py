@@ -191,7 +191,7 @@ class _Drawing:
         if not self._has_bars or self._further:
             return False
         _, columns = self._layout.shape
-        bars = columns * len(self._layout.x_labels)
+        bars = columns * len({place for curve in self._curves for place in self._x.places(curve)})
         if self._x.has_groups:
             bars *= len(set(map(self._slot, self._curves)))
         longest = max(len(cell_text(cell)) for c in self._curves for cell in self._cells(c))

@@ -114,3 +114,11 @@ def test_a_low_load_in_its_own_panel_is_not_marked_as_a_bound() -> None:
 
     runs = below_peak(sweep_of(results, replicas=[3, 5, 7], clients=[20, 900]), "clients == 20")
     assert "lower bound" not in legend_of(throughput(Sweep(runs)))
+
+
+def test_each_bar_has_its_own_name_if_only_one_protocol_has_two_variants() -> None:
+    runs = sweep_of(lambda **_: {}, case=["jpaxos", "fast leader", "spaxos"])
+    runs = runs[(runs["protocol"] == "spaxos") == (runs["case"] == "spaxos")]
+    bars = [trace for trace in with_data(throughput(Sweep(runs))) if trace.type == "bar"]
+    assert len({bar.x[0] for bar in bars}) == 3
+    assert {bar.offsetgroup for bar in bars} == {None}
