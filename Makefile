@@ -155,6 +155,7 @@ pictures: .venv/ready ## Make the modelled results of the manual anew, and draw 
 	$(BIN)/paxoscope run raft_relief --out build/pictures/raft_relief
 	$(BIN)/paxoscope run slow_hosts --out build/pictures/slow_hosts
 	$(BIN)/python -m docs.generator.pictures build/pictures
+	$(BIN)/paxoscope run gain_and_price --out build/pictures/results/gain_and_price
 	$(BIN)/paxoscope run intro --out build/pictures/results/intro
 	$(BIN)/python -m docs.generator.screens build/pictures/results
 

@@ -33,6 +33,7 @@ class Example(NamedTuple):
 
 EXAMPLES = {
     "failover.png": Example("guides/failover.md", "faults_over_time"),
+    "gain-map.png": Example("explanations/findings.md", "gain_map"),
     "peaks.png": Example("guides/peaks.md", "latency"),
     "regions.png": Example("guides/regions.md", "latency_by_region"),
     "results.png": Example("guides/results.md", "throughput_by_clients"),

@@ -1,6 +1,6 @@
 """Takes the manual's pictures of the dashboard.
 
-`make pictures` runs this with a folder that holds only the results of the suite `intro`.
+`make pictures` runs this with a folder that holds only the suites `gain_and_price` and `intro`.
 """
 
 import subprocess
@@ -29,7 +29,8 @@ class Screen(NamedTuple):
 
 
 SCREENS = {
-    "dashboard.png": Screen("", ".scatterlayer .point", 900),
+    "gain-and-price.png": Screen("?folder=gain_and_price", ".scatterlayer .point", 770),
+    "dashboard.png": Screen("?folder=intro", ".scatterlayer .point", 900),
     "form.png": Screen("start", "#form-time:has-text('About')", 900),
     "design.png": Screen("design", ".scatterlayer .trace", 716),
     "playground.png": Screen("playground?lesson=2&t=30", ".stage", 840),

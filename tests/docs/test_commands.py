@@ -86,7 +86,7 @@ def commands_of(page: str) -> Iterator[list[str]]:
 @pytest.fixture
 def _files_of_all_pages(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Work in a folder with the files that readers have written."""
-    for fence in (each for page in USERS_PAGES for each in fences(page.read_text())):
+    for fence in (each for page in PAGES for each in fences(page.read_text())):
         if fence.file:
             (tmp_path / fence.file).write_text(fence.text)
     for file, page in OWN_PROTOCOLS.items():

@@ -13,8 +13,9 @@ from experiments.text.numbers import spelled_out_times
 from tests.docs.pages import blocks, read, rows, section
 
 BUILT_IN = built_in_measurement()
-ON_PEAKS, ON_LATENCY = section(read("explanations/findings.md"), "On emulated hosts").split(
-    "\n### "
+ON_PEAKS = section(read("explanations/findings.md"), "On emulated hosts")
+ON_LATENCY = section(
+    read("internals/measurement.md"), "Why S-Paxos adds more than a third to the latency"
 )
 
 
@@ -27,7 +28,7 @@ def test_the_findings_have_its_peaks_and_ratios() -> None:
     ]
 
 
-def test_the_findings_have_its_latency_breakdown() -> None:
+def test_the_manual_has_its_latency_breakdown() -> None:
     points = BUILT_IN.points[UNLOADED].query("replicas == 3 and accept_to == 'leader'")
     stated = {label: cells[:2] for label, *cells in rows(ON_LATENCY)}
     for phase in PHASES:

@@ -326,7 +326,8 @@ def test_the_paper_is_reproduced_with_the_commands_of_the_guide(
     laptop: Laptop, options: str, claim: str
 ) -> None:
     """The cluster is then started again, without workers, so that a sweep has to ask for them."""
-    up, submit, fetch, down = blocks(GUIDE, "console")[0].splitlines()
+    of_machines, of_paper, *_ = blocks(GUIDE, "console")
+    (up, _), (submit, fetch, down) = of_machines.splitlines(), of_paper.splitlines()
     head = laptop.hosts.address("host-0")
     laptop.run(up)
 
