@@ -14,6 +14,7 @@ from actors.protocols.registry import PROTOCOLS
 from actors.services.registry import SERVICES
 from actors.services.workloads import WORKLOADS
 from experiments.suite import parse
+from experiments.suite.lengths import rounded_up_s
 from experiments.suite.run_config import KINDS, check_setting
 from experiments.text.setting_names import value_texts
 
@@ -55,6 +56,7 @@ def test_every_value_is_accepted_as_it_is_shown(
         patch.chdir(folder := tmp_path_factory.getbasetemp())
         (folder / "trace.csv").write_text("operation,key,size\nput,a,1\n")
         value = check_setting(key, data.draw(values(key)))
+        value = rounded_up_s(key, value) or value  # A suite has lengths of whole bins.
         shown = format_value(value)
         assert parse({"name": "x", "base": {key: shown}}).base[key] == pytest.approx(value)
         assert parse({"name": "x"}, [f"{key}={shown}"]).base[key] == pytest.approx(value)
