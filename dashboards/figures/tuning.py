@@ -82,7 +82,9 @@ def best_settings(
     latency `p99_ms_max` are printed, and also marked if it is finite.
     """
     if math.isfinite(p99_ms_max) and has_rates(points):
-        points = tuning_candidates(points)
+        if (candidates := tuning_candidates(points)).empty:  # No rate was sustained.
+            return best_settings(points, view=view)
+        points = candidates
     tunable = [key for key in _TUNABLE if key not in (view.rows, view.columns)]
     layout = place_settings(points.assign(peak_role=""), view, x="", pooled=tunable)
     tuned = varying_settings(layout.points, tunable)

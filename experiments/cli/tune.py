@@ -7,6 +7,7 @@ in turn. This module prints a line per `Trial`, and then a table of the best tri
 import math
 import sys
 from collections.abc import Sequence
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
@@ -26,10 +27,12 @@ from experiments.runner.rerun import warn_of_other_hardware
 from experiments.runner.suite_run import Command, print_nothing_to_run
 from experiments.runner.tuning import TuningPlan, TuningSearch, TuningTrial, searches_of
 from experiments.schema.measures import MEASURES
-from experiments.storage.store import ResultsWriter, read_suite
+from experiments.storage.store import ResultsWriter, all_runs, read_suite
+from experiments.storage.table_files import ResultsError
 from experiments.suite import Suite, load_suite
 from experiments.suite.overrides import Overrides
 from experiments.suite.parsing import check_top_level_value
+from experiments.suite.revisions import revision_of
 from experiments.terminal import Terminal, numbers, titled_table
 
 _SHOWN_MEASURES = "throughput_rps", "latency_ms_p99"
@@ -86,9 +89,16 @@ def _load_of(path_or_name: str, overrides: Overrides, out: Path | None) -> str:
         return ""
     if accepted_p99_ms(folder := out or suite.default_folder) < math.inf:
         stored = read_suite(folder)
-        if not {"load", *LOADS} & {*stored, *stored.get("base", ()), *stored.get("axes", ())}:
+        keys = {*stored, *stored.get("base", ()), *stored.get("axes", ())}
+        if not {"load", *LOADS} & keys and _has_runs_of_older_release(folder):
             return ""
     return "" if any(point.arrival_rate_rps for point in suite.points()) else suite.load
+
+
+def _has_runs_of_older_release(folder: Path) -> bool:
+    with suppress(ResultsError):  # It may have no run yet. Any damage is reported later.
+        return not all(revision_of(each).checks_peaks for each in {*all_runs(folder)["revision"]})
+    return False
 
 
 def _print_trial(console: Terminal, search: TuningSearch) -> None:

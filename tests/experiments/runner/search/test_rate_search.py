@@ -9,6 +9,7 @@ import paxoscope
 from actors.protocols.clients.latency_histogram import buckets_of
 from experiments.cli import tune
 from experiments.errors import EXIT_FAILED
+from experiments.runner import sweep
 from experiments.runner.progress.suite_estimate import forecast_of
 from experiments.suite import load_suite
 from tests.support.fake_real_hosts import PEAKS_RPS, served
@@ -88,12 +89,23 @@ def test_a_failed_probe_leaves_a_bound_until_the_sweep_resumes(hosts) -> None:
     assert_highest_rates(hosts.run(protocol="jpaxos", p99_limit_ms=7), 7)
 
 
-def test_a_folder_that_release_1_0_has_tuned_keeps_its_load(hosts) -> None:
+def test_a_folder_that_release_1_0_has_tuned_keeps_its_load(hosts, monkeypatch) -> None:
     settings = {"protocol": "jpaxos", "window": [1, 8]}
     options = {"p99_ms": 500, "trials": 5, "out": hosts.folder, "address": "local"}
-    tune.run("real_hosts", settings | {"load": "", "revision": 6}, **options)
+    with monkeypatch.context() as release_1_0:
+        release_1_0.setattr(sweep, "REVISION", 6)
+        tune.run("real_hosts", settings | {"load": "", "revision": 6}, **options)
     assert tune.run("real_hosts", settings, **options) == 0
     assert len(hosts.ran) == 2
+
+
+def test_a_folder_that_was_tuned_at_a_fixed_load_can_switch_to_an_automatic_one(hosts) -> None:
+    hosts.behave = queueing
+    settings = {"protocol": "jpaxos", "window": [8, 16]}
+    options = {"p99_ms": 500, "trials": 1, "out": hosts.folder, "address": "local"}
+    tune.run("real_hosts", settings | {"load": ""}, **options)
+    assert tune.run("real_hosts", settings, **options) == 0
+    assert any(config.arrival_rate_rps for config in hosts.ran)
 
 
 @pytest.mark.parametrize("axes", [{}, {"window": [1, 8]}])
@@ -112,3 +124,4 @@ def test_tune_names_no_rate_that_the_hosts_did_not_keep(hosts) -> None:
     options = {"p99_ms": 7, "trials": 5, "out": hosts.folder, "address": "local"}
     settings = {"protocol": "jpaxos", "warmup_s": 1, "duration_s": 1}
     assert tune.run("real_hosts", settings, **options) == EXIT_FAILED
+    assert paxoscope.load(hosts.folder).figure("best_settings").data
