@@ -44,7 +44,8 @@ def _onset(found: Crossover) -> str:
         case Onset.BETWEEN:
             return f"above a crossover between {rates}"
         case Onset.UNKNOWN:
-            return f"at {' to '.join(map(_rate, found.rates_rps))}"
+            span = " to ".join(map(_rate, found.rates_rps))
+            return f"from {span}" if len(found.rates_rps) > 1 else f"at {span}"
         case _:
             assert_never(found.onset)
 

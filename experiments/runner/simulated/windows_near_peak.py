@@ -99,6 +99,9 @@ def _paths(of_peak: int, of_previous: int) -> Iterator[list[int]]:
 
 
 def _steps(start: int, end: int) -> list[int]:
-    """Return the values after `start`, up to `end`: factors of about 2, or larger if it is far."""
+    """Return the values after `start`, up to `end`: factors of about 2, or larger if it is far.
+
+    An `end` within a factor of 1.4 is skipped. It would tie with `start`, and so end the path.
+    """
     moves = min(MOVES_MAX, round(abs(math.log2(end / start))))
     return [round(start * (end / start) ** (move / moves)) for move in range(1, moves + 1)]
