@@ -2,7 +2,7 @@
 
 A lock is an actor that is named after its node. Ray registers a name atomically, and frees it when
 the driver that owns the actor dies. The actor runs on the driver's node and needs no CPU, so it
-neither starts nor keeps a machine.
+neither starts nor keeps a machine, and takes nothing from another node's CPU quota.
 
 A sweep gets all the locks that it needs or keeps none, so sweeps cannot deadlock.
 
@@ -95,7 +95,8 @@ class NodeLocks:
         return node_id in self._held and _holder_of(node_id) == self._me  # A lock may have died.
 
     def _create(self, node_id: str) -> Any:
-        here = NodeAffinitySchedulingStrategy(ray.get_runtime_context().get_node_id(), soft=True)
+        # With a soft affinity, Ray would put an actor without resources on a random node.
+        here = NodeAffinitySchedulingStrategy(ray.get_runtime_context().get_node_id(), soft=False)
         lock_class: Any = ray.remote(NodeLock)
         self._held[node_id] = lock_class.options(
             name=_name_of(node_id), namespace=NAMESPACE, num_cpus=0, scheduling_strategy=here

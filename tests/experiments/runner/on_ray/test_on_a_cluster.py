@@ -49,6 +49,24 @@ print(accepted, flush=True)
 sys.stdin.read()
 """
 
+LOCK = """
+import sys
+import ray
+from actors.cluster.node_locks import NAMESPACE, NodeLocks
+from experiments.runner.on_ray.ray_connection import RayConnection
+
+def this_node(_=None):
+    return ray.get_runtime_context().get_node_id()
+
+with RayConnection(sys.argv[1]):
+    names, locks = "abcdefgh", NodeLocks()
+    assert locks.try_take(names)
+    actors = [ray.get_actor(f"paxoscope/lock/{name}", NAMESPACE) for name in names]
+    nodes = ray.get([actor.__ray_call__.remote(this_node) for actor in actors])
+    print(nodes.count(this_node()), "of", len(nodes))
+    locks.release()
+"""
+
 
 @pytest.fixture(scope="module")
 def draining() -> Iterator[Head]:
@@ -78,3 +96,8 @@ def test_hosts_share_the_non_draining_nodes_and_get_no_other_warning(
     assert store.read_runs(tmp_path / "results/tiny")["nodes"].to_list() == [2, 2]
     (warning,) = ended.err.splitlines()
     assert warning.startswith("3 hosts share 2 nodes")
+
+
+def test_locks_run_on_the_drivers_node_and_so_take_no_cpu_from_hosts(draining: Head) -> None:
+    ended = Command(draining.gcs, program=(sys.executable, "-c", LOCK)).ended()
+    assert (ended.code, ended.out) == (0, "8 of 8\n"), ended
