@@ -138,7 +138,9 @@ def environment(token: str = "") -> dict[str, str]:
     path = f"{BIN}{os.pathsep}{os.environ['PATH']}"
     auth = {"RAY_AUTH_MODE": "token", "RAY_AUTH_TOKEN": token}
     auth = auth if token else {"RAY_AUTH_MODE": "disabled"}
-    return os.environ | {"PATH": path, "PYTHONPATH": ""} | auth
+    inherited = dict(os.environ)
+    inherited.pop("RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER", None)  # Set by this process's local Ray.
+    return inherited | {"PATH": path, "PYTHONPATH": ""} | auth
 
 
 def free_ports(count: int) -> list[int]:
