@@ -90,14 +90,15 @@ def _load_of(path_or_name: str, overrides: Overrides, out: Path | None) -> str:
     if accepted_p99_ms(folder := out or suite.default_folder) < math.inf:
         stored = read_suite(folder)
         keys = {*stored, *stored.get("base", ()), *stored.get("axes", ())}
-        if not {"load", *LOADS} & keys and _has_runs_of_older_release(folder):
+        if not {"load", *LOADS} & keys and _was_tuned_with_fixed_load(folder):
             return ""
     return "" if any(point.arrival_rate_rps for point in suite.points()) else suite.load
 
 
-def _has_runs_of_older_release(folder: Path) -> bool:
+def _was_tuned_with_fixed_load(folder: Path) -> bool:
     with suppress(ResultsError):  # It may have no run yet. Any damage is reported later.
-        return not all(revision_of(each).checks_peaks for each in {*all_runs(folder)["revision"]})
+        revisions = map(revision_of, set(all_runs(folder)["revision"]))
+        return not all(revision.tunes_automatic_load for revision in revisions)
     return False
 
 

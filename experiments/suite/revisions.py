@@ -37,6 +37,8 @@ class Revision(NamedTuple):
     """Whether the loads below a peak get their own windows, instead of the peak's."""
     checks_peaks: bool = True
     """Whether a search surveys the nodes, confirms its peaks and corrects its own settings."""
+    tunes_automatic_load: bool = True
+    """Whether `tune` keeps a suite's automatic load, instead of using the default clients."""
     awaits_p99: bool = True
     """Whether a run without a fixed length also waits for a narrow p99 interval."""
     has_random_elections: bool = True
@@ -61,7 +63,7 @@ class Revision(NamedTuple):
 
 # Each revision states how it differs from its successor.
 _R7 = Revision(7)
-_R6 = _R7._replace(number=6, checks_peaks=False)
+_R6 = _R7._replace(number=6, checks_peaks=False, tunes_automatic_load=False)
 _R5 = _R6._replace(
     number=5,
     lacked=("execution_threads",),

@@ -60,25 +60,37 @@ class _Simulation:
             return math.inf
 
 
+class _Contest:
+    """Simulates a part of the run for each rival, within a budget of nominal time."""
+
+    def __init__(self, config: RunConfig, budget_s: float) -> None:
+        self._config = config
+        self._budget_s = budget_s
+
+    def walk(self, start: _Simulation, key: str, path: list[int]) -> _Simulation | None:
+        """Move a window along a path while the latency falls. Return None if it never does."""
+        best = None
+        for window in path:
+            rival = _Simulation(self._config, start.windows | {key: window})
+            if PART * rival.nominal_s > self._budget_s:
+                break
+            self._budget_s -= PART * rival.nominal_s
+            if TIE_RATIO * rival.latency_s(PART) >= (best or start).latency_s(PART):
+                break
+            best = rival
+        return best
+
+
 def best_between(
     config: RunConfig, of_peak: Windows, of_previous: Windows, budget_s: float
 ) -> Windows:
     """Return the best windows for a simulated `config`. Rivals share `budget_s` of nominal time."""
     best = peak = _Simulation(config, of_peak)
+    contest = _Contest(config, budget_s)
     # The window that batches requests has a narrow optimum. One for ids only has to be wide enough.
     for key in sorted(of_peak, key=lambda key: key != batch_settings(config).window):
-        start = best
-        for path in _paths(of_peak[key], of_previous[key]):
-            for window in path:
-                rival = _Simulation(config, start.windows | {key: window})
-                if PART * rival.nominal_s > budget_s:
-                    break
-                budget_s -= PART * rival.nominal_s
-                if TIE_RATIO * rival.latency_s(PART) >= best.latency_s(PART):
-                    break
-                best = rival
-            if best is not start:
-                break
+        winners = (contest.walk(best, key, path) for path in _paths(of_peak[key], of_previous[key]))
+        best = next(filter(None, winners), best)
     if best is peak:
         return of_peak
     # Queues only grow after the first part, so the peak's windows may lose without running on.
