@@ -19,6 +19,7 @@ from experiments.reproduction.real_hosts.hardware import are_too_small
 from experiments.reproduction.real_hosts.stored import runs_by_suite, summarise
 from experiments.runner.progress.machine_pace import least_slowness
 from experiments.terminal import Terminal, numbers, titled_table
+from experiments.testbed.testbed import is_on_own_test_bed
 
 
 def measure(
@@ -32,7 +33,7 @@ def measure(
     """Measure the paper's results on real hosts, and return the exit code."""
     console = Terminal()
     plan = measuring.plan_measurement(figure_ids, claim_ids, out=out, quick=quick, address=address)
-    if plan.missing and not measuring.is_on_own_test_bed():
+    if plan.missing and not is_on_own_test_bed():
         _print_plan(plan, console)
     if plan.needs_test_bed:
         arguments = ["reproduce", "measured", f"--out={plan.folder}"]

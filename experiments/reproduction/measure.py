@@ -40,9 +40,7 @@ from experiments.terminal import Terminal
 from experiments.testbed import testbed
 from experiments.testbed.awake import cores_kept_awake
 from experiments.testbed.network import UNLIMITED, Limits
-
-OWN_TEST_BED_VARIABLE = "PAXOSCOPE_MEASURES_ON"
-"""The number of the test bed that was built for this command."""
+from experiments.testbed.testbed import OWN_TEST_BED_VARIABLE, is_on_own_test_bed
 
 _ACTORS_START_S = 5.0
 """How long each repeat of a suite waits for new actors, on hosts with a whole core."""
@@ -121,11 +119,6 @@ def plan_measurement(
         if runs := missing_runs(suite, folder / suite.name):
             missing[suite.name] = runs
     return MeasurementPlan(name, folder, hardware, possible, wanted, missing)
-
-
-def is_on_own_test_bed() -> bool:
-    """Return whether this command runs on the test bed that `run_on_test_bed` has built for it."""
-    return OWN_TEST_BED_VARIABLE in os.environ
 
 
 def run_on_test_bed(plan: MeasurementPlan, arguments: Sequence[str]) -> int:

@@ -32,6 +32,9 @@ NAME = "paxoscope-"
 NUMBER_MAX = 255
 _IP_PREFIX = "198.18."
 
+OWN_TEST_BED_VARIABLE = "PAXOSCOPE_MEASURES_ON"
+"""The number of the test bed that this command has built for itself."""
+
 HEAD = "head"
 RAY_PORT = 6379
 JOBS_PORT = 8265
@@ -293,6 +296,11 @@ def at_address(address: str) -> Testbed | None:
     """Return the test bed on this machine whose Ray has this address, or None."""
     beds = map(Testbed, range(1, NUMBER_MAX + 1))
     return next((bed for bed in beds if bed.address == address and bed.folder.is_dir()), None)
+
+
+def is_on_own_test_bed() -> bool:
+    """Return whether this command runs on a test bed that it has built for itself."""
+    return OWN_TEST_BED_VARIABLE in os.environ
 
 
 def command_path() -> str:

@@ -30,6 +30,7 @@ from experiments.metrics.run_result import RunResult
 from experiments.runner.on_ray.placement_floor import PlacementFloor
 from experiments.runner.on_ray.ray_address import launched_workers
 from experiments.suite.run_config import RunConfig
+from experiments.testbed.testbed import is_on_own_test_bed
 
 REPLACEMENT_S = 120.0
 """How long to wait for a replacement to join or to be launched. Ray notices a loss within 60 s."""
@@ -86,15 +87,17 @@ class SweepNodes:
     def prepare(self, configs: Sequence[RunConfig], *, is_private: bool = False) -> None:
         """Choose the nodes of runs, and lock them until `release`. Raise ConnectionFailed.
 
-        A private Ray cannot grow, and needs no locks.
+        A private Ray cannot grow, and needs no locks. Nor does a command's own test bed, where each
+        lock would take a hundredth of a core from the machine.
         """
+        is_shared = not (is_private or is_on_own_test_bed())
         taken: set[str] = set()  # It only grows, because Ray reports released CPUs late.
         while True:
             self._wait_for_nodes(configs, can_grow=not is_private)
-            if not is_private:
+            if is_shared:
                 taken.update(self._locks.rivals(self._nodes))
             self._choice = choice = self._choose(configs, taken)
-            if is_private or self._locks.try_take(choice.node_ids):
+            if not is_shared or self._locks.try_take(choice.node_ids):
                 break
             self._wait_for_rivals(choice.node_ids)
         for config, layout in zip(configs, choice.layouts, strict=False):

@@ -27,6 +27,7 @@ from experiments.storage import store
 from experiments.suite import Suite, expand
 from experiments.suite.run_config import RunConfig
 from experiments.terminal import Terminal
+from experiments.testbed.testbed import OWN_TEST_BED_VARIABLE
 from tests.support.cloud import Cloud, Group
 from tests.support.fake_backend import WORKSTATION, FakeBackend, measured
 
@@ -300,12 +301,17 @@ def test_a_new_sweep_takes_free_nodes_but_a_resumed_one_waits_for_its_own(lab: L
     assert lab.layouts() == [layout] * 2
 
 
-def test_a_private_ray_is_not_locked(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("is_private", [True, False], ids=["private Ray", "own test bed"])
+def test_nodes_that_no_other_sweep_uses_are_not_locked(
+    lab: Lab, monkeypatch: pytest.MonkeyPatch, is_private: bool
+) -> None:
     lab.launch()
+    if not is_private:
+        monkeypatch.setenv(OWN_TEST_BED_VARIABLE, "1")
     monkeypatch.delattr(NodeLocks, "rivals")
     monkeypatch.delattr(NodeLocks, "try_take")
     nodes, configs = SweepNodes(PlacementFloor()), [RunConfig(client_actors=1)]
-    nodes.prepare(configs, is_private=True)
+    nodes.prepare(configs, is_private=is_private)
     assert nodes.placements(configs)[0].layout.nodes == {"n0"}
 
 
