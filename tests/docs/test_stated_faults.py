@@ -110,6 +110,20 @@ def test_the_throughput_with_one_broken_link(tmp_path: Path):
     assert not results.points["leader_changes"].any()
 
 
+def test_the_throughput_with_one_broken_link_at_saturation(tmp_path: Path):
+    findings = unwrapped("explanations/findings.md")
+    ((loss, gain),) = re.findall(r"S-Paxos loses (\d+)%. JPaxos gains (\d+)%", findings)
+    faults = ["", "2 cut host 0 from host 2"]
+    hosts = {"backend": "simulation", "profile": "ethernet-10mbit"}
+    load = {"clients": 120, "request_bytes": 1000, "duration_s": 30}
+    points = paxoscope.run(
+        out=tmp_path, parallel=1, protocol=["jpaxos", "spaxos"], faults=faults, **hosts, **load
+    ).points
+    whole, cut = (points[points.faults == each].set_index("protocol") for each in faults)
+    percents = 100 * (cut["throughput_rps"] / whole["throughput_rps"] - 1)
+    assert percents.to_dict() == pytest.approx({"jpaxos": int(gain), "spaxos": -int(loss)}, abs=1)
+
+
 def test_only_helped_elections_end_a_constrained_election(tmp_path: Path):
     (stated_s,) = re.findall(r"clients wait for ([\d.]+) s", unwrapped("explanations/raft.md"))
     options = ["", "elections=helped"]

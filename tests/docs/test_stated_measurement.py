@@ -23,7 +23,7 @@ def test_the_findings_have_its_peaks_and_ratios() -> None:
     table = rows(ON_PEAKS)
     peaks = peak_rows(BUILT_IN.points)
     assert [list(row[-4:]) for row in table] == [
-        [hosts, of_jpaxos[3].split()[0], rate.split()[0], gain]
+        [hosts, of_jpaxos[3].partition(" (")[0], rate.partition(" (")[0], gain]
         for of_jpaxos, (_, hosts, _, rate, gain, *_) in zip(peaks[::2], peaks[1::2], strict=True)
     ]
 
@@ -39,7 +39,7 @@ def test_the_manual_has_its_latency_breakdown() -> None:
 def test_the_headline_has_its_ratios_for_links_and_for_cpus(page: str) -> None:
     most_hosts = BUILT_IN.hardware.hosts_max
     ratios = (ratios_by_hosts(BUILT_IN.points, suite)[most_hosts] for suite in (LINKS, REPLICAS))
-    stated = re.findall(r"\d\.\d times", read(page))[:2]
+    stated = re.findall(r"(?:at least )?\d\.\d times", read(page))[:2]
     assert stated == [
         spelled_out_times(ratio._replace(low=ratio.value, high=ratio.value)) for ratio in ratios
     ]
