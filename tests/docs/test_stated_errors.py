@@ -34,6 +34,7 @@ STATED = {
         MEANS[Situation.POLLING],
         FAULTS[FaultMeasure.AFTER],
         FAULTS[FaultMeasure.DURING],
+        FAULTS[FaultMeasure.WAIT],
         PEAKS[Situation.SLOW_LINK],
         OWN_PEAKS[Situation.SLOW_LINK],
         OWN_PEAKS[Situation.SLOW_CPU],
@@ -57,7 +58,7 @@ def test_a_page_states_the_hits_on_external_systems(page: str) -> None:
 
 @pytest.mark.parametrize("page", STATED)
 def test_a_page_states_the_hits_on_our_protocols_for_slow_links_and_slow_cpus(page: str) -> None:
-    """Their sum would hide that the model misses nearly all peaks with a slow CPU."""
+    """Their sum would hide that the model misses more peaks with a slow CPU."""
     stated = re.findall(r"(\d+) of (\d+)[^.,]* with a slow (link|CPU)", unwrapped(page))
     kinds = {Situation.SLOW_LINK: "link", Situation.SLOW_CPU: "CPU"}
     assert stated == [

@@ -112,7 +112,7 @@ def test_the_throughput_with_one_broken_link(tmp_path: Path):
 
 def test_the_throughput_with_one_broken_link_at_saturation(tmp_path: Path):
     findings = unwrapped("explanations/findings.md")
-    ((loss, gain),) = re.findall(r"S-Paxos loses (\d+)%. JPaxos gains (\d+)%", findings)
+    ((loss, gain),) = re.findall(r"costs S-Paxos (\d+)%. JPaxos gains (\d+)%", findings)
     faults = ["", "2 cut host 0 from host 2"]
     hosts = {"backend": "simulation", "profile": "ethernet-10mbit"}
     load = {"clients": 120, "request_bytes": 1000, "duration_s": 30}

@@ -87,8 +87,8 @@ class SweepNodes:
     def prepare(self, configs: Sequence[RunConfig], *, is_private: bool = False) -> None:
         """Choose the nodes of runs, and lock them until `release`. Raise ConnectionFailed.
 
-        A private Ray cannot grow, and needs no locks. Nor does a command's own test bed, where each
-        lock would take a hundredth of a core from the machine.
+        A private Ray cannot grow. Neither it nor a command's own test bed is locked, because no
+        other sweep uses them, and locks take CPU time from the measurement.
         """
         is_shared = not (is_private or is_on_own_test_bed())
         taken: set[str] = set()  # It only grows, because Ray reports released CPUs late.
