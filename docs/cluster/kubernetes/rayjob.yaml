@@ -32,7 +32,7 @@ spec:
           dnsPolicy: ClusterFirstWithHostNet # Otherwise such pods cannot resolve the head's name.
           containers:
             - name: ray-head
-              image: REGISTRY/paxoscope:1.0.0
+              image: REGISTRY/paxoscope:1.1.0
               imagePullPolicy: Always # A rebuilt image has the same tag.
               env: &env
                 # By default Ray lowers the priority of its workers, which are measured.
@@ -58,7 +58,7 @@ spec:
             dnsPolicy: ClusterFirstWithHostNet
             containers:
               - name: ray-worker
-                image: REGISTRY/paxoscope:1.0.0
+                image: REGISTRY/paxoscope:1.1.0
                 imagePullPolicy: Always
                 env: *env
                 resources:
