@@ -99,6 +99,7 @@ def test_a_module_that_never_existed_is_not_found_under_an_old_package() -> None
         ("costs", "1f90a603"),
         ("equal_load", "659e57a1"),
         ("rates", "f4669713"),
+        ("latency_target", "3c4e4c06"),
     ],
 )
 @pytest.mark.sampled(every=7, first=2)
