@@ -17,7 +17,7 @@ import sys
 import time
 import weakref
 from collections.abc import Collection, Generator, Iterator, Mapping
-from contextlib import suppress
+from contextlib import ExitStack, contextmanager, suppress
 from functools import cache
 from pathlib import Path
 from typing import NamedTuple
@@ -267,6 +267,11 @@ def equal_cores() -> list[set[int]]:
     return max((up_to(highest, single=single) for highest, single in fastest_first), key=len)
 
 
+def equal_threads() -> set[int]:
+    """Return the allowed threads of all `equal_cores`."""
+    return set().union(*equal_cores())
+
+
 def _threads_by_core() -> list[set[int]]:
     by_siblings: dict[str, set[int]] = {}
     for core in sorted(allowed_cores()):
@@ -284,6 +289,39 @@ def pin_thread(cores: Collection[int]) -> bool:
         return False
     os.sched_setaffinity(0, cores)
     return True
+
+
+_BUSY_LOOP = """
+import os, sys
+parent = int(sys.argv[1])
+while os.getppid() == parent:
+    sum(range(100_000))
+"""
+"""It ends with its parent, even if that is killed."""
+
+
+@contextmanager
+def idle_loops(cores: Collection[int], cgroup: Path | None = None) -> Iterator[list[int]]:
+    """Run a busy loop on each core, which yields to any other work; yield their process ids.
+
+    A low priority counts only within a control group. So the loops join `cgroup`, if given, which
+    needs root. Raise OSError if the system has no such scheduling class.
+    """
+    if not (is_linux() and hasattr(os, "sched_setscheduler")):
+        raise OSError("only Linux has the scheduling class SCHED_IDLE")
+    command = [sys.executable, "-I", "-S", "-c", _BUSY_LOOP, str(os.getpid())]
+    with ExitStack() as undo:
+        loops = []
+        for core in cores:
+            # In a process group of its own, it does not receive Ctrl-C.
+            loop = undo.enter_context(subprocess.Popen(command, process_group=0))  # noqa: S603 - our own program.
+            undo.callback(loop.kill)
+            os.sched_setaffinity(loop.pid, [core])
+            os.sched_setscheduler(loop.pid, os.SCHED_IDLE, os.sched_param(0))
+            if cgroup is not None:
+                (cgroup / "cgroup.procs").write_text(str(loop.pid))
+            loops.append(loop.pid)
+        yield loops
 
 
 class TimerFile:

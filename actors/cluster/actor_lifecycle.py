@@ -30,6 +30,7 @@ from actors.cluster.run_actors import RunActor
 from actors.cluster.topology import addresses, peers_of
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.types import NodeId, ReplicaId, Role, View
+from actors.runtime.steady_cores import CoreConditions
 from actors.transport.remote_methods import start_call
 from actors.transport.transport import TransportAddress
 
@@ -163,7 +164,8 @@ class ActorLifecycle:
     async def _constructor_arguments(self, address: NodeId, ray_node: str) -> tuple[object, ...]:
         """Return an actor's constructor arguments."""
         directory = None
-        needs_directory = self._config.is_modelled or self._config.crash_model != "crash_stop"
+        has_limits = self._config.is_modelled or self._config.soft_quota_cores
+        needs_directory = has_limits or self._config.crash_model != "crash_stop"
         if needs_directory and address.role != "client_actor":
             directory = await self._agents.call(ray_node, NodeAgent.run_directory, self._run_id)
         return address.number, self._config, self._secret, directory, self._run_id
@@ -185,6 +187,26 @@ class ActorLifecycle:
     def _endpoints(self, addresses: Iterable[NodeId]) -> dict[NodeId, TransportAddress]:
         members = {actor: self.group.members[actor] for actor in self.group.running(addresses)}
         return {actor: member.endpoint for actor, member in members.items() if member.endpoint}
+
+    # --- Soft quotas ---
+
+    async def steady_cores(self) -> None:
+        """Keep the cores of the hosts' nodes awake until `lift_quotas`, if hosts have a quota."""
+        await asyncio.gather(
+            *(self._agents.call(node, NodeAgent.steady_cores) for node in self._nodes_with_quotas())
+        )
+
+    async def lift_quotas(self) -> list[CoreConditions]:
+        """Let the hosts run at full speed; return the conditions of each surviving host node."""
+        return await asyncio.gather(
+            *(self._agents.call(node, NodeAgent.lift_quotas) for node in self._nodes_with_quotas())
+        )
+
+    def _nodes_with_quotas(self) -> set[str]:
+        if not self._config.soft_quota_cores:
+            return set()
+        replicas = (NodeId("replica", host) for host in range(self._config.replicas))
+        return set(map(self.placement.node_of_actor, replicas)) - self._lost_nodes
 
     # --- Faults ---
 

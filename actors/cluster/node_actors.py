@@ -25,16 +25,18 @@ import numpy.ma  # noqa: F401 - np.unique imports it when first called, which de
 import ray
 import ray.util
 
+from actors import operating_system
 from actors.cluster.run_actors import LoadActor, RunActor
 from actors.cluster.topology import addresses, peers_of
 from actors.host_limits.actor_limits import ActorLimits
 from actors.host_limits.limited_runner import LimitedNodeRunner
-from actors.host_limits.resource_budget import BUDGET_SUFFIX, HostResources
+from actors.host_limits.resource_budget import HostResources
 from actors.protocols.clients.answer_log import Answers, Rows
 from actors.protocols.clients.client_pool import ClientPool
 from actors.protocols.clients.latency_histogram import LatencyTable
 from actors.protocols.clients.operation_latency import OperationLatencies
 from actors.protocols.clients.regions import parse
+from actors.protocols.config import Config
 from actors.protocols.groups.nodes import (
     create_replica,
     execution_summaries,
@@ -45,7 +47,7 @@ from actors.protocols.groups.nodes import (
 from actors.protocols.node import Node
 from actors.protocols.registry import PROTOCOLS, ReplicaNode
 from actors.protocols.request_batch import U32s
-from actors.protocols.speeds import HostSpeeds
+from actors.protocols.speeds import FULL_SPEEDS, HostSpeeds
 from actors.protocols.status import status_of, suspect_leader
 from actors.protocols.types import NodeId, ReplicaId, View, is_host_local
 from actors.protocols.verdict.safety_check import ExecutionSummary
@@ -53,6 +55,8 @@ from actors.runtime.host_meter import HostMeter
 from actors.runtime.journal import RecordFile
 from actors.runtime.machine import clock_id
 from actors.runtime.node_runner import NodeRunner
+from actors.runtime.shared_numbers import BUDGET_SUFFIX
+from actors.runtime.soft_quota import SoftQuota
 from actors.runtime.tracing.raw_trace import RawTrace
 from actors.runtime.tracing.sampling_tracer import SamplingTracer
 from actors.services.registry import SERVICES
@@ -112,15 +116,16 @@ class NodeActor(RunActor, PeerActor):
             random.Random(f"{self._config.seed} {self._me}"),  # noqa: S311 - a model.
             lambda delay_s, act: self._clock.call_at(self._clock.now() + delay_s, act),
         )
+        self._quota = self._create_quota()
         arguments = self._me, self._node, self._connect, self._journal, self._clock
         if self._config.is_modelled and self._me.role != "client_actor":
             limits = self._create_limits()
-            self._runner = LimitedNodeRunner(*arguments, limits=limits)
+            self._runner = LimitedNodeRunner(*arguments, limits=limits, quota=self._quota)
             self._tracer = SamplingTracer(
                 self._me, self._config, self._clock.now, limits.pending_execution_s
             )
         else:
-            self._runner = NodeRunner(*arguments)
+            self._runner = NodeRunner(*arguments, quota=self._quota)
             # Without dilation, skipping the wrapper saves a call per milestone.
             now = time.monotonic if self._config.dilation == 1 else self._clock.now
             self._tracer = SamplingTracer(self._me, self._config, now, None)
@@ -130,6 +135,20 @@ class NodeActor(RunActor, PeerActor):
         endpoint = await self._runner.transport.listen(ip or ray.util.get_node_ip_address())
         _log.info("%s listens at %s", self._me, endpoint.host)
         return endpoint
+
+    def _create_quota(self) -> SoftQuota | None:
+        """Return this host's soft quota, if it has one, and keep the host on equally fast cores."""
+        config = self._config
+        if not config.soft_quota_cores or self._me.role == "client_actor":
+            return None
+        assert self._directory is not None, "a host with a quota needs a directory"
+        if not config.cores_per_host:
+            self._pin_thread(operating_system.equal_threads())
+        quota = SoftQuota(
+            config.soft_quota_cores, self._directory, self._me.number, config.dilation
+        )
+        self._clean_up.callback(quota.close)
+        return quota
 
     def _create_limits(self) -> ActorLimits:
         assert self._directory is not None, "a host with limits needs a directory"
@@ -151,9 +170,7 @@ class NodeActor(RunActor, PeerActor):
     async def connect(self, endpoints: dict[NodeId, TransportAddress], timeout_s: float) -> None:
         """Connect to the peers with an endpoint; raise TimeoutError, which names those missing."""
         if self._me in endpoints and self._runner.host_meter is None:
-            self._runner.host_meter = _host_meter_of(
-                self._me, endpoints, is_modelled=self._config.is_modelled
-            )
+            self._runner.host_meter = _host_meter_of(self._me, endpoints, self._config, self._quota)
         dialled, dialling = peers_of(self._me, self._config)
         self._runner.transport.dial(
             {peer: endpoints[peer] for peer in dialled if peer in endpoints}
@@ -177,6 +194,8 @@ class NodeActor(RunActor, PeerActor):
 
     async def set_speeds(self, speeds: HostSpeeds) -> None:
         """Learn the speeds of all hosts."""
+        if self._quota is not None:
+            self._quota.set_speed(speeds.get(self._me.number, FULL_SPEEDS).cpu)
         await super().set_speeds(speeds)
         if isinstance(self._runner, LimitedNodeRunner):
             self._runner.set_speeds(speeds)
@@ -305,7 +324,10 @@ class ClientActor(LoadActor, NodeActor):
 
 
 def _host_meter_of(
-    me: NodeId, endpoints: Mapping[NodeId, TransportAddress], *, is_modelled: bool
+    me: NodeId,
+    endpoints: Mapping[NodeId, TransportAddress],
+    config: Config,
+    quota: SoftQuota | None,
 ) -> HostMeter | None:
     """Return a meter for the Ray node of an actor, or None if another actor measures it.
 
@@ -314,11 +336,12 @@ def _host_meter_of(
     ip = endpoints[me].host
     neighbours = [actor for actor, endpoint in endpoints.items() if endpoint.host == ip]
     replicas = [actor for actor in neighbours if actor.role == "replica"]
+    meter = partial(
+        HostMeter, ip, is_modelled=config.is_modelled, measures_machine=not config.soft_quota_cores
+    )
     if me in replicas:
         has_clients = any(actor.role == "client_actor" for actor in neighbours)
-        return HostMeter(
-            ip, is_alone=len(replicas) == 1, has_clients=has_clients, is_modelled=is_modelled
-        )
+        return meter(is_alone=len(replicas) == 1, has_clients=has_clients, soft_quota=quota)
     if me.role == "client_actor" and not replicas and me == min(neighbours):
-        return HostMeter(ip, is_alone=True, is_modelled=is_modelled)
+        return meter(is_alone=True)
     return None

@@ -1,7 +1,8 @@
 """Node agents: one helper actor on each Ray node, which does there what the driver cannot.
 
 An agent sends signals to processes, to inject faults, and owns the directory in which the actors of
-a run store their files. `NodeAgent` is the actor, and `NodeAgents` is how the driver calls them.
+a run store their files. Under a soft quota, it also keeps the node's cores steady. `NodeAgent` is
+the actor, and `NodeAgents` is how the driver calls them.
 """
 
 import asyncio
@@ -25,7 +26,9 @@ from actors.cluster.actor_group import call_and_wait, failure_reason, kill_actor
 from actors.cluster.actor_pool import ActorKind
 from actors.cluster.errors import ClusterError
 from actors.cluster.ray_client import answer_of
-from actors.host_limits.resource_budget import BUDGET_SUFFIX
+from actors.runtime.shared_numbers import BUDGET_SUFFIX
+from actors.runtime.soft_quota import lift_quotas
+from actors.runtime.steady_cores import CoreConditions, SteadyCores
 from actors.transport.remote_methods import ActorMethod, P, T, start_call
 
 PREFIX = "paxoscope-node-agent-"
@@ -54,6 +57,7 @@ class NodeAgent:
         unlocked = tempfile.mkdtemp(prefix=f"new-{PREFIX}")
         self._lock = _lock(unlocked)
         self._folder = Path(unlocked).rename(unlocked.replace(f"new-{PREFIX}", PREFIX))
+        self._steady_cores: SteadyCores | None = None
 
     async def wait_for_failure(self) -> None:
         """Never return: the call fails when the agent ends."""
@@ -65,8 +69,22 @@ class NodeAgent:
         folder.mkdir(exist_ok=True)
         return str(folder)
 
+    async def steady_cores(self) -> None:
+        """Keep the cores awake and measure their speed, until `lift_quotas` or the run's end."""
+        self._steady_cores = SteadyCores()
+
+    async def lift_quotas(self) -> CoreConditions:
+        """End the soft quotas of this node's hosts; return the conditions since `steady_cores`."""
+        cores, self._steady_cores = self._steady_cores, None
+        assert cores is not None, "the run has no soft quota"
+        lift_quotas(self._folder)
+        return cores.stop()
+
     async def clean_up_run(self) -> None:
-        """Remove the files of the run that is over."""
+        """Remove the files and the busy loops of the run that is over."""
+        if self._steady_cores is not None:
+            self._steady_cores.stop()
+            self._steady_cores = None
         for path in self._folder.iterdir():
             if path.is_file():
                 path.unlink()
@@ -79,7 +97,7 @@ class NodeAgent:
             if number != signal.SIGSTOP:
                 os.kill(process, number)
                 return
-            # The actors of a modelled host share a file, its budget, and lock it briefly. A process
+            # The actors of a limited host share a file, its budget, and lock it briefly. A process
             # that is suspended with that lock would block the other actor, too. So hold the lock
             # here until the process has stopped.
             for path in {file.path for file in psutil.Process(process).open_files()}:

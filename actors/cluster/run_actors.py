@@ -9,7 +9,7 @@ import gc
 import logging
 import os
 import time
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from contextlib import AsyncExitStack, suppress
 from functools import cache
 from pathlib import Path
@@ -93,9 +93,13 @@ class RunActor:
         """Restrict this actor, and the processes that it starts, to its cores for this run."""
         physical_cores = operating_system.physical_cores()
         cores = cores_for(self._me, hosts_in_pool, self._config.cores_per_host, physical_cores)
-        self._clean_up.callback(operating_system.pin_thread, operating_system.allowed_cores())
-        if not operating_system.pin_thread(cores):  # This thread does all the work.
+        if not self._pin_thread(cores):
             raise ClusterError("only Linux can pin hosts to cores; set cores_per_host=0")
+
+    def _pin_thread(self, cores: Collection[int]) -> bool:
+        """Pin this thread, which does all the work, for this run; return whether that worked."""
+        self._clean_up.callback(operating_system.pin_thread, operating_system.allowed_cores())
+        return operating_system.pin_thread(cores)
 
     async def launch(self, code: str) -> tuple[int, TransportAddress]:
         """Start to listen and to log; return the id of this process and the endpoint.

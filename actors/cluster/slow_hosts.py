@@ -1,4 +1,4 @@
-"""Gives the hosts of a run on Ray their speeds: in the model of each actor, or on their nodes."""
+"""Gives the hosts of a run on Ray their speeds: in their model, soft quota or nodes."""
 
 import asyncio
 from collections.abc import Callable, Iterable, Mapping
@@ -32,6 +32,7 @@ class SlowHosts:
         self.usual = config.host_speeds(lifecycle.leader)
         """The speeds that the settings give, without faults."""
         self._is_modelled = config.is_modelled
+        self._has_soft_quota = config.soft_quota_cores > 0
         self._group = lifecycle.group
         self._has_changed = False
         self._set_nodes = set_nodes
@@ -47,8 +48,9 @@ class SlowHosts:
         """Give these speeds to some hosts, and full ones to all others. Raise ClusterError."""
         if speeds == self.speeds:
             return
-        if not self._is_modelled:
-            await asyncio.to_thread(self._set_real_speeds, speeds)
+        before, after = self._of_nodes(self.speeds), self._of_nodes(speeds)
+        if before != after:
+            await asyncio.to_thread(self._set_real_speeds, before, after)
         self.speeds, self._has_changed = speeds, True
         await self.announce(self._group.with_role("replica", "coordinator"))
 
@@ -65,7 +67,16 @@ class SlowHosts:
                 self._set_nodes(dict.fromkeys(self._changed_ips, FULL_SPEEDS))
             self._ips = {}
 
-    def _set_real_speeds(self, speeds: HostSpeeds) -> None:
+    def _of_nodes(self, speeds: HostSpeeds) -> HostSpeeds:
+        """Return the part of some speeds that the actors cannot enforce themselves."""
+        if self._is_modelled:
+            return {}
+        if not self._has_soft_quota:
+            return speeds
+        without_cpu = {host: each._replace(cpu=1.0) for host, each in speeds.items()}
+        return {host: each for host, each in without_cpu.items() if each != FULL_SPEEDS}
+
+    def _set_real_speeds(self, before: HostSpeeds, speeds: HostSpeeds) -> None:
         with self._changing_nodes:
             ips = self._ips
             if len(set(ips.values())) < len(ips):
@@ -76,7 +87,7 @@ class SlowHosts:
             changed = {
                 ip: speeds.get(host, FULL_SPEEDS)
                 for host, ip in ips.items()
-                if speeds.get(host) != self.speeds.get(host)
+                if speeds.get(host) != before.get(host)
             }
             self._changed_ips.update(changed)  # First, because the change may fail halfway.
             self._set_nodes(changed)

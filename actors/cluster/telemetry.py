@@ -35,7 +35,7 @@ NODE_COUNTERS = (
     "quota_cpu_s", "quota_exhausted_s", "machine_busy_s", "machine_idle_s", "interface_bytes_out",
     "interface_bytes_in",
 )  # fmt: skip
-NODE_GAUGES = ("host_cores", "quota_cores", "link_mbit_s")
+NODE_GAUGES = ("host_cores", "quota_cores", "soft_quota", "link_mbit_s")
 """These and `NODE_COUNTERS` describe a whole Ray node. Only actors with a `HostMeter` have them."""
 
 
@@ -128,5 +128,5 @@ class LiveMetrics:
             throughput_rps=sum(client["completed"] for client in clients),
             latencies=np.sum(list(self._latencies.values()), axis=0),
             hosts=hosts,
-            nodes={actor: metrics for actor, metrics in recent if "machine_busy_s" in metrics},
+            nodes={actor: metrics for actor, metrics in recent if "host_cores" in metrics},
         )

@@ -36,6 +36,7 @@ from actors.protocols.types import LocalProtocolError, NodeId, RemoteProtocolErr
 from actors.runtime.group_commit import DiskModel
 from actors.runtime.journal import RecordFile
 from actors.runtime.node_runner import NodeRunner
+from actors.runtime.soft_quota import SoftQuota
 from actors.transport.clock import Clock, DelayQueue
 from actors.transport.codec import encode
 from actors.transport.transport import Receiver, Transport
@@ -62,9 +63,10 @@ class LimitedNodeRunner(NodeRunner):
         clock: Clock,
         *,
         limits: ActorLimits,
+        quota: SoftQuota | None = None,
     ) -> None:
         disk = DiskModel(self._sync, limits.sync_bytes_max) if limits.models_disk else None
-        super().__init__(me, node, connect, journal, clock, disk=disk)
+        super().__init__(me, node, connect, journal, clock, disk=disk, quota=quota)
         self.limits = limits
         if limits.threads is not None:
             limits.threads.drain_node = self._drain

@@ -12,19 +12,10 @@ A reservation begins when the resource is free, however late it is made. So late
 reduce throughput. All actors of a host share one budget.
 """
 
-import fcntl
-import mmap
-import os
-from collections.abc import MutableSequence
 from pathlib import Path
-from threading import Lock
-from typing import cast
 
-from actors import operating_system
 from actors.protocols.config import HostLimits
-
-BUDGET_SUFFIX = ".budget"
-"""The end of the name of the file that the actors of a host share."""
+from actors.runtime.shared_numbers import SharedNumbers
 
 PACKET_BYTES = 1500
 """What passes an interface at once."""
@@ -42,21 +33,12 @@ _URGENT_OFFSET = _URGENT_EGRESS - _EGRESS
 class HostResources:
     """The budget of a host. The actors of a host share it by mapping the same file.
 
-    All times are in seconds. If a process dies, the operating system unlocks the file. Raise
-    OSError if there is no space for it.
+    All times are in seconds. Raise OSError if there is no space for the file.
     """
 
     def __init__(self, limits: HostLimits, path: Path | None = None) -> None:
-        size = 8 * (_FIRST_CORE + limits.modelled_cores)  # Each time is a double of 8 bytes.
-        self._file = -1  # Without a file, `mmap` gives memory that is not shared.
-        if path is not None:
-            self._file = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
-            # Without its space, the first write to the memory would end this process by a signal.
-            operating_system.allocate(self._file, size)
-        memory = memoryview(mmap.mmap(self._file, size)).cast("d")
-        # A budget that is not shared needs no lock, and `Lock` is the quickest context manager.
-        self._lock = Lock() if path is None else _FileLock(self._file)
-        self._free_at = cast(MutableSequence[float], memory)
+        self._shared = SharedNumbers(_FIRST_CORE + limits.modelled_cores, path)
+        self._lock, self._free_at = self._shared.lock, self._shared.values
         self._cores = range(_FIRST_CORE, _FIRST_CORE + limits.modelled_cores)
         self._sender_s_per_byte = _s_per_byte(limits.egress_mbit_s)
         self.set_rates(limits)
@@ -133,10 +115,8 @@ class HostResources:
 
     def close(self) -> None:
         """Stop sharing the budget."""
-        if self._file >= 0:
-            os.close(self._file)
-            self._file = -1
-            self._lock = Lock()
+        self._shared.close()
+        self._lock = self._shared.lock
 
     def _leave_uplink_idle(self, until: float) -> None:
         """Add to the fair share what the uplink could have sent until then."""
@@ -169,19 +149,6 @@ class HostResources:
             core = min(self._cores, key=self._free_at.__getitem__)
         self._free_at[core] = end = max(start, self._free_at[core]) + cpu_s
         return end
-
-
-class _FileLock:
-    """Locks the file of a budget against the other actors of its host."""
-
-    def __init__(self, file: int) -> None:
-        self._file = file
-
-    def __enter__(self) -> None:
-        fcntl.flock(self._file, fcntl.LOCK_EX)
-
-    def __exit__(self, *_: object) -> None:
-        fcntl.flock(self._file, fcntl.LOCK_UN)
 
 
 def _s_per_byte(mbit_s: float) -> float:

@@ -217,6 +217,17 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
         Needs.RAY,
         MistakenFor("modelled_cores"),
     ] = 0
+    soft_quota_cores: Annotated[
+        float,
+        Label("Soft quota per host", "{value}-core soft quota"),
+        Meta(
+            ge=0,
+            le=1,
+            description="share of a real core that each host may use, enforced by its own actors "
+            "without root; 0 = no limit",
+        ),
+        Needs.RAY,
+    ] = 0.0
 
     @property
     def is_modelled(self) -> bool:
@@ -548,7 +559,7 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         Label("Transport"),
         Meta(
             description="how messages travel: Unix sockets within a machine and TCP between "
-            "machines (sockets), TCP only (tcp), or Ray actor calls (ray)"
+            "machines or under a soft quota (sockets), TCP only (tcp), or Ray actor calls (ray)"
         ),
         Needs.RAY,
     ] = "sockets"

@@ -19,6 +19,7 @@ from typing import Any, NamedTuple, cast
 
 from actors.protocols.node import Effect, ReplaceRecords, Send, Store
 from actors.runtime.journal import RecordFile
+from actors.runtime.soft_quota import SoftQuota
 from actors.runtime.sync_barrier import SyncBarrier, Write, size_of
 
 
@@ -39,7 +40,8 @@ class GroupCommit:
     """Stores the records of a node, and holds its messages back meanwhile, in order.
 
     `release` is called with messages that may leave. `fail` is called with the error of a sync.
-    Then nothing more is stored, and the messages that are held back never leave.
+    Then nothing more is stored, and the messages that are held back never leave. The writing thread
+    pays the host's `quota`.
     """
 
     def __init__(
@@ -48,11 +50,13 @@ class GroupCommit:
         release: Callable[[Sequence[Send]], None],
         fail: Callable[[Exception], None],
         model: DiskModel | None = None,
+        quota: SoftQuota | None = None,
     ) -> None:
         self._journal = journal
         self._release = release
         self._fail = fail
         self._model = model
+        self._quota = quota
         self._loop = asyncio.get_running_loop()
         self._thread = ThreadPoolExecutor(1)
         """The thread that writes. A thread keeps the CPU affinity with which it has started, so one
@@ -117,6 +121,8 @@ class GroupCommit:
                 records = write.applied_to(earlier)
                 replaces_journal = True
         self._journal.write(records, replace=replaces_journal, sync=sync)
+        if self._quota is not None:
+            self._quota.pay()
 
     def _on_synced(self, sync: asyncio.Future[Any]) -> None:
         if error := sync.exception():

@@ -2,7 +2,7 @@
 
 A `HostMeter` adds gauges and counts to the samples of one actor. Protocol hosts, external system
 hosts and client nodes all use the same meter. It describes the whole node, so the numbers of two
-actors on one node must never be added.
+actors on one node must never be added. Only a soft quota belongs to one host rather than the node.
 """
 
 import math
@@ -26,6 +26,7 @@ from actors.operating_system import (
 from actors.runtime.cores import QuotaUsage, cpu_quota
 from actors.runtime.machine import declared_link_mbit_s, number_of_variable
 from actors.runtime.metrics import BIN_S
+from actors.runtime.soft_quota import SoftQuota
 
 CORES_VARIABLE = "PAXOSCOPE_HOST_CORES"
 """The CPU quota of a Ray node that cannot see its control group."""
@@ -82,13 +83,22 @@ class HostMeter:
     """The resources of the node at `ip`, from when this is created.
 
     `is_alone` says that no other host is at that address, and `has_clients` that clients share it
-    with a host. The real link of a host that `is_modelled` is not sampled.
+    with a host. The real link of a host that `is_modelled` is not sampled. A `soft_quota` is
+    reported in place of a larger cgroup quota. Without `measures_machine`, the machine's load is
+    left out, which is right if busy loops fill its idle time.
 
     Create a meter in the thread that does the work, once it is pinned. Each run needs a new one.
     """
 
     def __init__(
-        self, ip: str, *, is_alone: bool, has_clients: bool = False, is_modelled: bool = False
+        self,
+        ip: str,
+        *,
+        is_alone: bool,
+        has_clients: bool = False,
+        is_modelled: bool = False,
+        soft_quota: SoftQuota | None = None,
+        measures_machine: bool = True,
     ) -> None:
         interface = None if ip.startswith("127.") or ip == "::1" else Interface(ip)
         link = interface if is_alone else None
@@ -96,9 +106,10 @@ class HostMeter:
         """The interface, unless it is the loopback interface, or hosts or clients share it."""
         self._ip = ip
         self._interface = None if is_modelled else interface
-        self._machine = MachineTimes()
+        self._machine = MachineTimes() if measures_machine else None
         self._core_wait = CoreWait()
-        self._quota = QuotaUsage()
+        is_soft = soft_quota is not None and soft_quota.cores <= host_cores()
+        self._quota = soft_quota if soft_quota and is_soft else QuotaUsage()
         self._link = link
         self._has_clients = has_clients
         self.read_limits()
@@ -118,7 +129,10 @@ class HostMeter:
             "own_node": float(self._link is not None),
             "has_clients": float(self._has_clients),
         }
-        if math.isfinite(self._quota.cores):
+        if isinstance(self._quota, SoftQuota):
+            cores = self._quota.cores
+            self._limits |= {"host_cores": cores, "quota_cores": cores, "soft_quota": 1.0}
+        elif math.isfinite(self._quota.cores):
             quota = cpu_quota()
             self._limits["quota_cores"] = quota.cores
             self._limits["quota_group"] = _gauge_of(f"{machine_id()} {quota.group}")
@@ -136,9 +150,9 @@ class HostMeter:
         return {**self._limits, "send_queue_bytes": queued, "delayed_bytes": delayed}, counts
 
     def _read_totals(self) -> dict[str, float]:
-        busy_s, idle_s = self._machine.busy_and_idle_s()
-        totals = {"machine_busy_s": busy_s, "machine_idle_s": idle_s, **self._quota.totals()}
-        totals["core_wait_s"] = self._core_wait.total_s()
+        totals = {**self._quota.totals(), "core_wait_s": self._core_wait.total_s()}
+        if self._machine is not None:
+            totals["machine_busy_s"], totals["machine_idle_s"] = self._machine.busy_and_idle_s()
         if self._interface is not None and (traffic := self._interface.counts()):
             totals["interface_bytes_out"] = traffic["network_bytes_out"]
             totals["interface_bytes_in"] = traffic["network_bytes_in"]

@@ -19,6 +19,7 @@ from actors.protocols.types import NodeId, RemoteProtocolError, is_host_local
 from actors.runtime.group_commit import DiskModel, GroupCommit
 from actors.runtime.journal import RecordFile
 from actors.runtime.sampled_runner import SampledRunner
+from actors.runtime.soft_quota import SoftQuota
 from actors.transport.alarm import Alarm
 from actors.transport.clock import Clock
 from actors.transport.codec import encode
@@ -31,7 +32,7 @@ class NodeRunner(SampledRunner):
     """One node on its event loop, with its metrics and its transport.
 
     A node without a `journal` must not store records. All times come from `clock`, by default
-    the machine's.
+    the machine's. With a `quota`, each drain ends by paying for the CPU time of the event loop.
     """
 
     def __init__(
@@ -43,14 +44,16 @@ class NodeRunner(SampledRunner):
         clock: Clock | None = None,
         *,
         disk: DiskModel | None = None,
+        quota: SoftQuota | None = None,
     ) -> None:
         super().__init__(me, clock)
         self.transport = connect(self)
         self._node = node
         self._journal = journal
+        self._quota = quota
         self._group_commit: GroupCommit | None = None
         if journal is not None:
-            self._group_commit = GroupCommit(journal, self._release, self.fail, disk)
+            self._group_commit = GroupCommit(journal, self._release, self.fail, disk, quota)
         self._has_started = False
         self._timers: dict[str, asyncio.TimerHandle] = {}
         self._arrival: Alarm | None = None
@@ -131,6 +134,8 @@ class NodeRunner(SampledRunner):
                 if self._group_commit is not None:
                     effects = self._group_commit.process(effects)
                 self._perform(effects)
+            if self._quota is not None:
+                self._quota.pay()
         except Exception as error:
             self.fail(error)
 
@@ -188,10 +193,11 @@ class NodeRunner(SampledRunner):
         return {**self._node.gauges(), "queued_bytes": self.queued_bytes()}
 
     def counts(self) -> dict[str, float]:
-        """Return the counts of the node, of its transport and of its journal."""
+        """Return the counts of the node, its transport, its journal and its quota."""
         return {
             **self._node.counts(),
             **self.transport.counts(),
             **(self._journal.counts() if self._journal else {}),
+            **({"charged_s": self._quota.charged_s} if self._quota else {}),
             **super().counts(),
         }

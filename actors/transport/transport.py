@@ -133,6 +133,8 @@ class Transport:
         self.open: set[_Connection] = set()
         """All connections, including those that are still in their handshake."""
         self._unix_sockets = config.transport == "sockets"
+        self._hosts_use_tcp = config.soft_quota_cores > 0
+        """Hosts under a soft quota stand for machines, so they pay for TCP as on a cluster."""
         self._endpoint = TransportAddress("", 0)
         self._listener = ""
         self._servers: list[asyncio.Server] = []
@@ -397,7 +399,8 @@ class Transport:
     async def _connect_once(self, peer: NodeId, endpoint: TransportAddress) -> None:
         """Connect, by a Unix socket or else by TCP, and return when the connection is lost."""
         unix_name = self._unix_name(endpoint)
-        if unix_name and await self._connect(peer, endpoint, unix_name):
+        needs_tcp = self._hosts_use_tcp and not is_host_local(self.me, peer)
+        if unix_name and not needs_tcp and await self._connect(peer, endpoint, unix_name):
             return
         # No Unix socket has reached the peer, which may be on another machine.
         await self._connect(peer, endpoint)

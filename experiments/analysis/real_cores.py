@@ -1,4 +1,4 @@
-"""Says which real cores the unmodelled hosts of some runs had."""
+"""Says which real cores the hosts of some runs had, unless their CPU was modelled."""
 
 from enum import Enum, auto
 
@@ -11,7 +11,9 @@ class CoreKind(Enum):
     """How a host got its cores."""
 
     QUOTA = auto()
-    """Its node had a CPU quota."""
+    """Its node had a cgroup quota."""
+    SOFT_QUOTA = auto()
+    """Its own actors enforced `soft_quota_cores`, and no cgroup quota was tighter."""
     PINNED = auto()
     """It was pinned by `cores_per_host`, and no quota was tighter."""
     UNPINNED = auto()
@@ -20,9 +22,16 @@ class CoreKind(Enum):
     """All hosts competed for one machine, or more cores were pinned than it has."""
 
 
+def has_soft_quota(runs: pd.DataFrame) -> "pd.Series[bool]":
+    """Return whether a soft quota limited the hosts of each run. Only then is its loss measured."""
+    return runs["lost_quota_share"].notna()
+
+
 def cores_by_kind(runs: pd.DataFrame) -> dict[CoreKind, "pd.Series[float]"]:
     """Return the cores of the runs of each kind that occurs: per host, or in all if `SHARED`."""
-    runs = runs[runs["host_cores"].notna() & ~runs[list(OF_THE_MODEL)].any(axis=1)]
+    is_soft = has_soft_quota(runs)
+    soft_cores = runs.loc[is_soft, "soft_quota_cores"]
+    runs = runs[runs["host_cores"].notna() & ~runs[list(OF_THE_MODEL)].any(axis=1) & ~is_soft]
     cores = runs["host_cores"]
     is_pinned = runs["cores_per_host"].between(1, cores)
     has_own_quota = runs["throttled_share"].notna() & (runs["own_node"] > 0)
@@ -33,6 +42,7 @@ def cores_by_kind(runs: pd.DataFrame) -> dict[CoreKind, "pd.Series[float]"]:
     is_shared = is_one_machine & (is_unlimited | is_overbooked)
     by_kind = {
         CoreKind.QUOTA: cores[has_quota],
+        CoreKind.SOFT_QUOTA: soft_cores,
         CoreKind.PINNED: cores[is_pinned],
         CoreKind.UNPINNED: cores[is_unlimited & ~is_one_machine],
         CoreKind.SHARED: cores.where(is_unlimited, runs["cores"])[is_shared],

@@ -5,6 +5,7 @@ from typing import Literal, NamedTuple, Self
 
 import pandas as pd
 
+from experiments.analysis.real_cores import has_soft_quota
 from experiments.schema.validity import is_valid
 
 
@@ -23,9 +24,11 @@ class RealHardware(NamedTuple):
         real = runs[is_valid(runs) & (runs["backend"] != "simulation")]
         if real.empty:
             return None
-        columns = ["machines", "nodes", "own_node", "link_mbit_s", "host_cores", "ray_cores"]
+        of_quota = ["host_cores", "ray_cores"]
+        limits = real.reindex(columns=["machines", "nodes", "own_node", "link_mbit_s", *of_quota])
+        limits.loc[has_soft_quota(real), of_quota] = math.nan  # It is a setting, not hardware.
         # A run records its weakest host, so the maximum ignores the runs with slow hosts.
-        most = real.reindex(columns=columns).max()
+        most = limits.max()
         cpu_model = str(real["cpu_model"].iloc[-1])
         link_mbit_s = float(most["link_mbit_s"]) if most["link_mbit_s"] > 0 else 0.0
         quota_cores = 0.0 if math.isnan(most["ray_cores"]) else float(most["host_cores"])

@@ -75,8 +75,8 @@ def reproduce(
     evaluation: Annotated[
         Literal["spaxos", "measured", "family", "validation"],
         typer.Argument(
-            help="spaxos: the S-Paxos paper on modelled hosts. measured: the same on emulated "
-            "hosts or a cluster. family: all protocols that offload the leader. validation: "
+            help="measured: the S-Paxos paper on Ray actors, here or on a cluster. spaxos: the "
+            "model that explains it. family: all protocols that offload the leader. validation: "
             "the model vs. stored measurements."
         ),
     ] = "spaxos",
@@ -101,6 +101,14 @@ def reproduce(
         options.precision("End runs early once their results are within this precision."),
     ] = None,
     address: options.Address = None,
+    pin_cores: Annotated[
+        bool,
+        typer.Option(
+            "--pin-cores",
+            help="For measured: give each host a core instead of a soft quota. Needs 6 cores, "
+            "and tests more claims on fewer hosts.",
+        ),
+    ] = False,
 ) -> int:
     """Test the reported claims of the S-Paxos paper, or validate the model.
 
@@ -113,6 +121,8 @@ def reproduce(
     from experiments.suite.evaluations import suites_of
 
     console = Terminal()
+    if evaluation != "measured":
+        options.refuse(options.given(pin_cores=pin_cores), "applies only to `reproduce measured`")
     if evaluation == "validation":
         from experiments.reproduction.validation import validate
 
@@ -129,7 +139,9 @@ def reproduce(
             options.given(backend=backend, precision=precision),
             "does not apply to `reproduce measured`",
         )
-        return measure(figure or [], claim or [], out=out, quick=quick, address=address)
+        return measure(
+            figure or [], claim or [], out=out, quick=quick, address=address, pin_cores=pin_cores
+        )
     wanted = wanted_figures(evaluation, figure or [], claim or [], quick=quick)
     if address and not suites_of(wanted):
         options.note("--address is ignored, because messages are counted on this machine")

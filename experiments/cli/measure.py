@@ -10,12 +10,12 @@ from actors.notation.formatting import counted, format_duration, listed
 from experiments.cli.scorecards import show_reproduction
 from experiments.errors import EXIT_FAILED
 from experiments.reproduction import measure as measuring
-from experiments.reproduction.measure import MeasurementPlan, disturbance_of
+from experiments.reproduction.measure import MeasurementPlan, machine_warnings
 from experiments.reproduction.of_real_hosts import PREFIX, why_not_testable
 from experiments.reproduction.readings import Points
 from experiments.reproduction.real_hosts import peak_table
 from experiments.reproduction.real_hosts.descriptions import describe_hardware, describe_hosts
-from experiments.reproduction.real_hosts.hardware import are_too_small
+from experiments.reproduction.real_hosts.hardware import HOST_COUNTS, Setup, are_too_small
 from experiments.reproduction.real_hosts.stored import runs_by_suite, summarise
 from experiments.runner.progress.machine_pace import least_slowness
 from experiments.terminal import Terminal, numbers, titled_table
@@ -29,25 +29,31 @@ def measure(
     out: Path | None,
     quick: bool,
     address: str | None,
+    pin_cores: bool = False,
 ) -> int:
     """Measure the paper's results on real hosts, and return the exit code."""
     console = Terminal()
-    plan = measuring.plan_measurement(figure_ids, claim_ids, out=out, quick=quick, address=address)
+    plan = measuring.plan_measurement(
+        figure_ids, claim_ids, out=out, quick=quick, address=address, pin_cores=pin_cores
+    )
     if plan.missing and not is_on_own_test_bed():
         _print_plan(plan, console)
     if plan.needs_test_bed:
+        has_failed = (
+            plan.missing_here and not measuring.measure(plan, address, console).has_succeeded
+        )
         arguments = ["reproduce", "measured", f"--out={plan.folder}"]
         arguments += [f"--figure={figure_id}" for figure_id in figure_ids]
         arguments += [f"--claim={claim_id}" for claim_id in claim_ids]
         if quick:
             arguments.append("--quick")
         console.print_progress("Building the test bed.")
-        return measuring.run_on_test_bed(plan, arguments)
+        return measuring.run_on_test_bed(plan, arguments) or (EXIT_FAILED if has_failed else 0)
     ended = measuring.measure(plan, address, console)
     console.print()
     _print_peaks(summarise(plan.folder).points, console)
-    if disturbance := disturbance_of(plan.folder):
-        console.print(Text(f"{disturbance}\n", "yellow"))
+    for warning in machine_warnings(plan.folder):
+        console.print(Text(f"{warning}\n", "yellow"))
     console.print(
         Text(" ".join(describe_hardware(plan.hardware, runs_by_suite(plan.folder))) + "\n")
     )
@@ -70,6 +76,12 @@ def _print_plan(plan: MeasurementPlan, console: Terminal) -> None:
             format_duration(plan.expected_s(name)),
         )
     console.print(table)
+    if plan.hardware.setup is Setup.SOFT_QUOTA and plan.hardware.hosts_max < max(HOST_COUNTS):
+        console.print(
+            f"This machine is too slow for the paper's {max(HOST_COUNTS)} hosts, so it gets "
+            f"{plan.hardware.hosts_max}, each with a larger quota.\n",
+            style="yellow",
+        )
     if plan.hardware.has_quota and are_too_small(plan.hardware.host_cores, least_slowness()):
         console.print(
             f"Hosts with {plan.hardware.host_cores:g} cores are too small on this machine. Idle "

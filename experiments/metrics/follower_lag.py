@@ -19,7 +19,8 @@ def follower_lag_share(config: RunConfig, counters: pd.DataFrame, hosts: pd.Data
         samples = in_window(counters, config.warmup_s, config.duration_s)
         return _by_traffic(config, hosts, float(samples["written_bytes"].sum()))
     has_own_nodes = "own_node" in counters and counters["own_node"].min() > 0
-    may_be_unequal = config.slow_hosts or (has_own_nodes and not config.is_modelled)
+    has_real_limits = config.soft_quota_cores or (has_own_nodes and not config.is_modelled)
+    may_be_unequal = config.slow_hosts or has_real_limits
     if not (may_be_unequal and "batches_executed" in counters):
         return math.nan
     replicas = counters[counters["role"] == "replica"]

@@ -102,6 +102,13 @@ def with_interface_traffic(counters: pd.DataFrame) -> pd.DataFrame:
     return counters.assign(**traffic)
 
 
+def with_charged_cpu(counters: pd.DataFrame) -> pd.DataFrame:
+    """Return samples whose `cpu_s` is what a soft quota charged, for each actor under one."""
+    if "charged_s" not in counters:
+        return counters
+    return counters.assign(cpu_s=counters["charged_s"].fillna(counters["cpu_s"]))
+
+
 def follow_leader(
     hosts: pd.DataFrame, counters: pd.DataFrame, warmup_s: float, duration_s: float
 ) -> pd.DataFrame:
@@ -165,7 +172,7 @@ def _usage(samples: pd.DataFrame, warmup_s: float, duration_s: float) -> pd.Data
     }
     sent_messages = [key for key in samples.columns if key.startswith("network_messages_out.")]
     columns = ["leads", *modelled_column_of, *modelled_column_of.values(), *sent_messages]
-    samples = with_interface_traffic(samples)
+    samples = with_charged_cpu(with_interface_traffic(samples))
     sums = sums_in_window(samples, warmup_s, duration_s, by="host", columns=columns)
     # Where a resource is modelled, its real usage is unrelated to the hosts.
     cpu_s, bytes_out, bytes_in = (

@@ -18,9 +18,11 @@ def lateness_ms(
     """Return the mean lateness of each actor in the window, in ms of the run's time.
 
     It is the larger of two: timer lateness, and modelled network and CPU lateness. Actors
-    that a fault has paused are omitted, since they are late on any machine.
+    that a fault has paused or a soft quota throttles are omitted: they are late on any machine.
     """
     samples = _samples_due_in_window(config, counters, events)
+    if config.soft_quota_cores:
+        samples = samples[samples["host"] < 0]
     columns = ["late_s", "handed_over", "sampled_late_s", "samples"]
     sums = samples.reindex(columns=columns).astype(float).groupby(samples["actor"]).sum()
     by_model = sums["late_s"] / sums["handed_over"].clip(lower=1)

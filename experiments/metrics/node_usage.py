@@ -21,15 +21,18 @@ from experiments.suite.run_config import RunConfig
 QUEUE_BYTES_MIN = 1500
 """Less than a full packet is no queue."""
 
-_GAUGES = (*REAL_LIMITS, "own_node", "has_clients", "quota_cores", "quota_group", "host_cpu_id")
+_GAUGES = (
+    *REAL_LIMITS, "own_node", "has_clients", "quota_cores", "quota_group", "soft_quota",
+    "host_cpu_id",
+)  # fmt: skip
 _COUNTS = (
     "quota_cpu_s", "quota_exhausted_s", "throttled_s", "machine_busy_s", "machine_idle_s",
-    "core_wait_s", "interface_bytes_out", "interface_bytes_in",
+    "core_wait_s", "interface_bytes_out", "interface_bytes_in", "quota_lost_s",
 )  # fmt: skip
 _MEASURED = (
     "quota_share", "throttled_share", "throttled_s", "ray_cores", "machine_share", "link_share",
     "congested_share", "queued_share", "core_wait_share", "own_quota", "network_mbit_s_out",
-    "network_mbit_s_in", "actor_cores",
+    "network_mbit_s_in", "actor_cores", "lost_quota_share",
 )  # fmt: skip
 _NO_NODES = pd.DataFrame(columns=["host", *_GAUGES, *_MEASURED], dtype=float)
 
@@ -43,6 +46,8 @@ class NodeLoad(NamedTuple):
     link_share: float = math.nan
     network_mbit_s_out: float = math.nan
     network_mbit_s_in: float = math.nan
+    soft_quota: float = math.nan
+    """1 if `host_cores` and `cpu_share` describe one host's soft quota."""
 
 
 def usage_by_node(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
@@ -54,6 +59,7 @@ def usage_by_node(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
     - `quota_share`: the utilization of the CPU quota, by all processes of the node.
     - `throttled_share`, `throttled_s`: the share of the periods in which the quota was used up, and
       the time for which processes then waited.
+    - `lost_quota_share`: the share of a soft quota that expired while the host waited for a core.
     - `actor_cores`: the cores used by the host's actors.
     - `ray_cores`: the quota used by processes other than the host's actors.
     - `machine_share`: the utilization of all cores of the machine.
@@ -90,7 +96,8 @@ def live_load(latest: Mapping[str, float], dilation: float) -> NodeLoad:
     out_mbit_s = meter["interface_bytes_out"] * 8e-6 / dilation
     in_mbit_s = meter["interface_bytes_in"] * 8e-6 / dilation
     link_share = quotient(max(out_mbit_s, in_mbit_s), meter["link_mbit_s"])
-    return NodeLoad(meter["host_cores"], cpu_share, link_share, out_mbit_s, in_mbit_s)
+    cores, is_soft = meter["host_cores"], meter["soft_quota"]
+    return NodeLoad(cores, cpu_share, link_share, out_mbit_s, in_mbit_s, is_soft)
 
 
 def node_columns(config: RunConfig, counters: pd.DataFrame) -> dict[str, float]:
@@ -107,6 +114,7 @@ def node_columns(config: RunConfig, counters: pd.DataFrame) -> dict[str, float]:
         "host_cpu_id": float(hosts["host_cpu_id"].drop_duplicates().sum(min_count=1)),
         "own_node": float(hosts["own_node"].min()),
         **{key: float(hosts[key].max()) for key in ("throttled_share", "throttled_s")},
+        "lost_quota_share": float(hosts["lost_quota_share"].max()),
         "congested_share": float(hosts["congested_share"].max()),
         "ray_cores": float(next(iter(busiest_first["ray_cores"]), math.nan)),
     }
@@ -127,20 +135,22 @@ def _usage_by_actor(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
     used_cores = (sums["quota_cpu_s"] / real_s).where(sums["quota_cpu_s"] > 0)
     actor_cores = nodes["host"].map(actors_s) / real_s
     link_bytes = sums[["interface_bytes_out", "interface_bytes_in"]].max(axis=1)
-    # Linux also counts the time in which the actor waits for its quota.
-    wait_s = (sums["core_wait_s"] - sums["quota_exhausted_s"]).clip(lower=0.0)
+    is_soft = nodes["soft_quota"] > 0
+    # Linux also counts the time in which the actor waits for its cgroup's quota.
+    wait_s = (sums["core_wait_s"] - sums["quota_exhausted_s"].mask(is_soft, 0.0)).clip(lower=0.0)
     queues = samples.dropna(subset="send_queue_bytes")
     waits = queues[["send_queue_bytes", "delayed_bytes"]] >= QUEUE_BYTES_MIN
     shares_group = nodes["quota_group"].notna() & nodes["quota_group"].duplicated(keep=False)
-    own_quota = (nodes["own_node"] > 0) & ~(nodes["has_clients"] > 0) & ~shares_group
+    own_quota = (nodes["own_node"] > 0) & ~(nodes["has_clients"] > 0) & ~shares_group | is_soft
     return nodes.assign(
         own_quota=own_quota.astype(float),
         # A cgroup that does not count CPU time has used at least its throttled periods.
         quota_share=np.fmax(used_cores / nodes["quota_cores"], throttled_share),
         throttled_share=throttled_share,
         throttled_s=sums["throttled_s"].where(has_quota),
+        lost_quota_share=(sums["quota_lost_s"] / real_s).where(is_soft),
         actor_cores=actor_cores,
-        ray_cores=(used_cores - actor_cores).clip(lower=0.0).where(own_quota),
+        ray_cores=(used_cores - actor_cores).clip(lower=0.0).where(own_quota).mask(is_soft, 0.0),
         machine_share=sums["machine_busy_s"] / (sums["machine_busy_s"] + sums["machine_idle_s"]),
         core_wait_share=(wait_s / real_s).where(sums["core_wait_s"] > 0),
         link_share=link_bytes * 8e-6 / real_s / nodes["link_mbit_s"],

@@ -43,10 +43,16 @@ def _live_leader(config: RunConfig, update: TelemetryUpdate) -> ReplicaId | None
 
 
 def _rows(places: Places, loads: Mapping[str, NodeLoad], leader: ReplicaId | None) -> Rows:
-    """Return a row per actor. `loads` has the actors that measure their nodes, by name."""
-    load_of_node = {
-        place.node_id: loads[str(actor)] for actor, place in places.items() if str(actor) in loads
-    }
+    """Return a row per actor. `loads` has the actors that measure their nodes, by name.
+
+    Hosts that share a node may each have a soft quota. The node then shows the busiest.
+    """
+    load_of_node: dict[str, NodeLoad] = {}
+    for actor, place in places.items():
+        if (load := loads.get(str(actor))) is not None:
+            shown = load_of_node.get(place.node_id, NodeLoad())
+            if not (shown.soft_quota > 0 and shown.cpu_share > load.cpu_share):
+                load_of_node[place.node_id] = load
     return [
         {
             "actor": str(actor),

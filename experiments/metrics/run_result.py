@@ -77,6 +77,9 @@ class RunResult(NamedTuple):
     """1 if each host had a dedicated Ray node without clients, else 0; nan for modelled hosts."""
     layout: str = ""
     """The Ray nodes of unmodelled hosts and their client actors, as `Layout` formats them."""
+    cores_kept_awake: float = math.nan
+    speed_probe_ms: float = math.nan
+    """Both are nan without a soft quota; see `RunMetrics`."""
 
     def measured_config(self, config: RunConfig) -> RunConfig:
         """Return the configuration of the run, with the times of its measurement window."""
@@ -139,6 +142,8 @@ def to_tables(measurements: RunMetrics, steady: StoppingRule | None = None) -> R
         undecided=verdict.reason if verdict.decision == "undecided" else "",
         frequent_error=measurements.frequent_error,
         evidence=evidence,
+        cores_kept_awake=measurements.cores_kept_awake,
+        speed_probe_ms=measurements.speed_probe_ms,
     )
 
 

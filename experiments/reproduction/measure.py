@@ -1,7 +1,8 @@
 """Plans a measurement for the hardware at hand, and executes it.
 
 The hosts of a test bed can be reached only from its head. So a measurement that needs a test bed
-builds it, and runs its command again there, where `OWN_TEST_BED_VARIABLE` is set.
+first runs the suites that do not. Then it builds the test bed, and runs its command again there,
+where `OWN_TEST_BED_VARIABLE` is set.
 """
 
 import os
@@ -16,28 +17,24 @@ import msgspec
 import pandas as pd
 
 from actors.notation.formatting import listed
-from actors.operating_system import equal_cores, pin_thread
+from actors.operating_system import equal_threads, pin_thread
 from experiments.analysis.warnings.result_checks import check_results, group_by_rule
 from experiments.errors import InputError
 from experiments.reproduction import of_real_hosts
 from experiments.reproduction.folder import Reproduction, lock_options, name_of, run_and_judge
 from experiments.reproduction.real_hosts import suites
-from experiments.reproduction.real_hosts.hardware import (
-    HOST_COUNTS,
-    TEST_BED_MBIT_S,
-    Hardware,
-    Setup,
-)
+from experiments.reproduction.real_hosts.hardware import TEST_BED_MBIT_S, Hardware, Setup
 from experiments.reproduction.real_hosts.stored import HARDWARE_KEY, hardware_of, runs_by_suite
 from experiments.reproduction.real_hosts.survey import find_hardware
 from experiments.reproduction.selection import wanted_figures
+from experiments.runner.progress.machine_pace import slowness
 from experiments.runner.progress.time_estimate import expected_s
 from experiments.runner.sweep import missing_runs
 from experiments.schema.validity import is_valid
 from experiments.storage.reproduction_files import known_options
 from experiments.suite import RunSpec, Suite, evaluations
 from experiments.terminal import Terminal
-from experiments.testbed import testbed
+from experiments.testbed import cgroups, network, testbed
 from experiments.testbed.awake import cores_kept_awake
 from experiments.testbed.network import UNLIMITED, Limits
 from experiments.testbed.testbed import OWN_TEST_BED_VARIABLE, is_on_own_test_bed
@@ -45,8 +42,13 @@ from experiments.testbed.testbed import OWN_TEST_BED_VARIABLE, is_on_own_test_be
 _ACTORS_START_S = 5.0
 """How long each repeat of a suite waits for new actors, on hosts with a whole core."""
 
+_LOCAL_ACTOR_START_S = 0.25
+"""The mean time per host and run to start and stop actors on two cores of the reference speed."""
 
-_RULE = "busy-machine"
+_ABOUT_THE_MACHINE = (
+    "busy-machine", "starved-host", "saturated-machine", "changing-speed", "sleeping-cores",
+)  # fmt: skip
+"""The warnings that the terminal shows."""
 
 
 class MeasurementPlan(NamedTuple):
@@ -63,15 +65,26 @@ class MeasurementPlan(NamedTuple):
     """The runs that the folder lacks, for each wanted suite that has any."""
 
     @property
+    def elsewhere(self) -> set[str]:
+        """The suites that this process cannot run, because it is on a test bed or off it."""
+        on_test_bed = suites.on_test_bed(self.hardware)
+        return self.suites.keys() - on_test_bed if is_on_own_test_bed() else on_test_bed
+
+    @property
+    def missing_here(self) -> list[str]:
+        """The suites with missing runs that this process can run."""
+        return [name for name in self.missing if name not in self.elsewhere]
+
+    @property
     def needs_test_bed(self) -> bool:
-        """Whether a test bed must be built for the missing runs."""
-        is_for_test_bed = self.hardware.setup is Setup.TEST_BED and bool(self.missing)
-        return is_for_test_bed and not is_on_own_test_bed()
+        """Whether a test bed must be built for some missing runs."""
+        return not is_on_own_test_bed() and not self.elsewhere.isdisjoint(self.missing)
 
     @property
     def test_bed_hosts(self) -> int:
-        """The number of hosts that the missing runs need. A duet has two runs."""
-        configs = (run.config for runs in self.missing.values() for run in runs)
+        """The number of hosts that a test bed needs for its missing runs. A duet has two runs."""
+        names = suites.on_test_bed(self.hardware).intersection(self.missing)
+        configs = (run.config for name in names for run in self.missing[name])
         return max(config.replicas * (2 if config.pairing == "duet" else 1) for config in configs)
 
     @property
@@ -82,7 +95,12 @@ class MeasurementPlan(NamedTuple):
     def expected_s(self, suite: str) -> float:
         """Return how long the missing runs of a suite take, with new actors for each repeat."""
         runs = self.missing[suite]
-        has_quota = suite in suites.WITH_QUOTA or self.hardware.setup is not Setup.TEST_BED
+        setup = self.hardware.setup
+        if setup is Setup.SOFT_QUOTA:  # All actors start on the same few cores, without a quota.
+            hosts = sum(run.config.replicas for run in runs)
+            at_once = min(self.hardware.cores, max(run.config.replicas for run in runs))
+            return expected_s(runs) + hosts * _LOCAL_ACTOR_START_S * slowness() * 2 / at_once
+        has_quota = setup is not Setup.TEST_BED or suite in suites.with_quota(self.hardware)
         cores = self.hardware.host_cores if has_quota else 1.0
         rounds = len({run.repeat for run in runs})
         return expected_s(runs) + rounds * _ACTORS_START_S / cores
@@ -95,6 +113,7 @@ def plan_measurement(
     out: Path | None,
     quick: bool,
     address: str | None,
+    pin_cores: bool = False,
 ) -> MeasurementPlan:
     """Find the hardware, and reserve a folder for it. Raise InputError."""
     wanted_ids = wanted_figures(evaluations.ON_REAL_HOSTS, figure_ids, claim_ids, quick=quick)
@@ -102,8 +121,10 @@ def plan_measurement(
     name = name_of(evaluations.ON_REAL_HOSTS, quick=quick)
     folder = out or Path("results") / name
     earlier = hardware_of(folder)
-    hosts = earlier.hosts_max if earlier else max(HOST_COUNTS)
-    hardware = earlier if earlier and is_on_own_test_bed() else find_hardware(address, hosts)
+    if earlier and is_on_own_test_bed():
+        hardware = earlier
+    else:
+        hardware = find_hardware(address, earlier, pin_cores=pin_cores)
     if earlier and (differences := earlier.differences(hardware)):
         fields = listed(f"{name} = {getattr(earlier, name)}" for name in differences)
         advice = "restore any lost nodes, or choose another folder with --out"
@@ -118,13 +139,17 @@ def plan_measurement(
     for suite in (possible[name] for name in wanted if name in possible):
         if runs := missing_runs(suite, folder / suite.name):
             missing[suite.name] = runs
-    return MeasurementPlan(name, folder, hardware, possible, wanted, missing)
+    plan = MeasurementPlan(name, folder, hardware, possible, wanted, missing)
+    if plan.needs_test_bed:  # A folder that root has begun may be resumed without root.
+        network.check_prerequisites(Limits(0, _cgroup_cores(hardware)))
+    return plan
 
 
 def run_on_test_bed(plan: MeasurementPlan, arguments: Sequence[str]) -> int:
     """Build a test bed, run `paxoscope` with `arguments` on its head, and return the exit code."""
-    pin_thread(set().union(*equal_cores()))  # All processes of the test bed inherit these.
-    with cores_kept_awake() if plan.hardware.keeps_cores_awake else nullcontext():
+    pin_thread(equal_threads())  # All processes of the test bed inherit these.
+    keeps_awake = plan.hardware.keeps_cores_awake and cgroups.cgroup_root() is not None
+    with cores_kept_awake() if keeps_awake else nullcontext():
         bed = testbed.create(plan.test_bed_hosts, UNLIMITED)
         try:
             variable = f"{OWN_TEST_BED_VARIABLE}={bed.number}"
@@ -134,8 +159,9 @@ def run_on_test_bed(plan: MeasurementPlan, arguments: Sequence[str]) -> int:
 
 
 def measure(plan: MeasurementPlan, address: str | None, console: Terminal) -> Reproduction:
-    """Execute the missing runs of a plan that needs no new test bed, and judge the claims."""
-    all_missing = [run for runs in plan.missing.values() for run in runs]
+    """Execute the missing runs that this process can run, and judge the claims."""
+    missing = [run for name in plan.missing_here for run in plan.missing[name]]
+    total_s = sum(map(plan.expected_s, plan.missing_here))
     return run_and_judge(
         plan.name,
         plan.folder,
@@ -144,26 +170,33 @@ def measure(plan: MeasurementPlan, address: str | None, console: Terminal) -> Re
         suites=plan.suites,
         wanted=plan.wanted,
         judge=partial(of_real_hosts.scorecard, plan.hardware),
+        elsewhere=plan.elsewhere,
         prepare=partial(_set_limits, plan),
-        time_factor=plan.total_s / expected_s(all_missing) if all_missing else 1.0,
+        time_factor=total_s / expected_s(missing) if missing else 1.0,
     )
 
 
 def _set_limits(plan: MeasurementPlan, suite: Suite) -> None:
     """Give our own test bed the limits of a suite."""
     if is_on_own_test_bed():
+        has_quota = suite.name in suites.with_quota(plan.hardware)
         limits = Limits(
             rate_mbit_s=TEST_BED_MBIT_S if suite.name in suites.WITH_SLOW_LINKS else 0,
-            cores=plan.hardware.host_cores if suite.name in suites.WITH_QUOTA else 0,
+            cores=_cgroup_cores(plan.hardware) if has_quota else 0,
         )
         testbed.find(int(os.environ[OWN_TEST_BED_VARIABLE])).set_limits(limits)
 
 
-def disturbance_of(folder: Path) -> str:
-    """Return the warning about other programs in the runs of a measurement; "" if there is none."""
+def _cgroup_cores(hardware: Hardware) -> float:
+    """Return the cgroup quota of our own test bed's hosts, or 0."""
+    return hardware.host_cores if hardware.setup is Setup.TEST_BED else 0.0
+
+
+def machine_warnings(folder: Path) -> list[str]:
+    """Return the warnings about the machine that a measurement's runs had."""
     tables = runs_by_suite(folder).values()
     if not tables:
-        return ""
+        return []
     runs = pd.concat(tables, ignore_index=True)
     summaries = group_by_rule(check_results(runs[is_valid(runs)]))
-    return next((summary.text for summary in summaries if summary.name == _RULE), "")
+    return [summary.text for summary in summaries if summary.name in _ABOUT_THE_MACHINE]

@@ -251,9 +251,14 @@ def lags_behind_link(row: RunOrPoint) -> bool:
 def _is_below_capacity(row: RunOrPoint) -> bool:
     """Return whether the computed capacity leaves room, and no search has tried to use it."""
     capacity_rps = row.get("capacity_rps", math.inf)
-    if row.get("tuned") or not math.isfinite(capacity_rps):
+    if row.get("tuned") or not math.isfinite(capacity_rps) or is_at_soft_quota(row):
         return False
     return bool(row["throughput_rps"] < PEAK_SHARE * capacity_rps)
+
+
+def is_at_soft_quota(row: RunOrPoint) -> bool:
+    """Return whether the busiest resource is a soft quota, which the computed capacity ignores."""
+    return bool(row.get("soft_quota_cores")) and busiest_resource(row).cause is Cause.CPU
 
 
 def cause_of(row: RunOrPoint) -> Cause:

@@ -207,7 +207,7 @@ DIAGNOSTICS = (
     "p99_interval_low_ms", "p99_interval_high_ms",
     "imbalance_loss_share", "own_node", "ray_cores", "throttled_share", "throttled_s",
     "congested_share", "client_link_share", "dissemination_full_share", "disk_busy_share",
-    "host_cpu_id",
+    "host_cpu_id", "lost_quota_share", "cores_kept_awake", "speed_probe_ms",
 )  # fmt: skip
 """Further numbers of a run, by which it is judged."""
 

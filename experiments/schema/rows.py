@@ -128,6 +128,9 @@ class Run(RunOrPoint):
     dissemination_full_share: float
     throttled_share: float
     throttled_s: float
+    lost_quota_share: float
+    cores_kept_awake: float
+    speed_probe_ms: float
     congested_share: float
     client_link_share: float
     disk_busy_share: float

@@ -28,6 +28,7 @@ class SettingColumns(TypedDict):
     disk_mb_s: float
     dilation: float
     cores_per_host: int
+    soft_quota_cores: float
     protocol: str
     protocol_options: str
     replicas: int

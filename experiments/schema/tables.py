@@ -44,6 +44,7 @@ PLACEMENT_COLUMNS: Columns = {
     "link_share": float,
     "network_mbit_s_out": float,
     "network_mbit_s_in": float,
+    "soft_quota": float,
 }
 
 TABLES: Mapping[str, Columns] = {

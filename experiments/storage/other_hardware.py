@@ -68,7 +68,7 @@ def _features(runs: pd.DataFrame) -> Iterator[_Feature]:
     rates = runs["link_mbit_s"].mask(runs["link_mbit_s"].isna() & (runs["own_node"] > 0), 0.0)
     yield _Feature(rates.map(_links, na_action="ignore"), of_limits)
     cores = runs["host_cores"].map("{:g}-core hosts".format, na_action="ignore")
-    yield _Feature(cores, [*of_limits, "cores_per_host"])
+    yield _Feature(cores, [*of_limits, "cores_per_host", "soft_quota_cores"])
     # `cpu_model` describes the machine that started the runs, which on a cluster may be no host.
     cpu_ids = runs["host_cpu_id"].where(runs["machines"] > 1)
     yield _Feature(runs["cpu_model"].mask(runs["machines"] > 1), of_nodes)

@@ -37,6 +37,8 @@ class PlacedNode(Struct, frozen=True, kw_only=True):
     """The utilization of its link in the busier direction, if the link's rate is known."""
     network_mbit_s_out: float | None = None
     network_mbit_s_in: float | None = None
+    has_soft_quota: bool = False
+    """Whether `host_cores` and `cpu_share` describe the soft quota of its busiest host."""
 
 
 class Placement(Struct, frozen=True, kw_only=True):
@@ -98,4 +100,5 @@ def _node(actors: Sequence[Row], nodes_at: Mapping[str, int]) -> PlacedNode:
         link_share=measure("link_share"),
         network_mbit_s_out=measure("network_mbit_s_out"),
         network_mbit_s_in=measure("network_mbit_s_in"),
+        has_soft_quota=bool(actors[0].get("soft_quota", 0.0) > 0),
     )

@@ -355,6 +355,8 @@ def measurements(
     if not tables:
         return pd.DataFrame(columns=["run_id", *TABLES[name]])
     table = to_pandas(pa.concat_tables(tables, promote_options="permissive"))
+    if name == "placement" and "soft_quota" not in table:  # Releases up to 1.1 lack it.
+        table["soft_quota"] = math.nan
     _check_columns(table, ["run_id", *TABLES[name]], folder / name)
     return table
 

@@ -24,7 +24,7 @@ SUFFIX = ".toml"
 LIMITS = tuple(
     key
     for key in HostLimits.__struct_fields__
-    if key not in ("profile", "disk", "dilation", "cores_per_host")
+    if key not in ("profile", "disk", "dilation", "cores_per_host", "soft_quota_cores")
 )
 """The settings that a profile can have."""
 

@@ -69,6 +69,9 @@ NAMES = ("case", *IMPLIED)
 WINDOW_ERROR_MAX = 0.05
 """A measurement may end early if omitting any third changes its results by at most this share."""
 
+QUOTA_CORES_MIN = 0.01
+"""The smallest soft quota. An idle host's heartbeats and samples would use up a smaller one."""
+
 ENVELOPE_BYTES = 4096
 """Space for headers in a frame, which holds the messages that leave together for one peer."""
 
@@ -474,6 +477,8 @@ def conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
         yield "clients", f"must be at least client_actors = {config.client_actors}"
     if len(node_selector.parse_for_hosts(config.host_labels)) not in (1, config.replicas):
         yield "host_labels", "must be one selector for all hosts, or one for each replica"
+    if config.soft_quota_cores:
+        yield from _quota_conflicts(config)
     yield from _size_conflicts(config)
     yield from _protocol_conflicts(config)
     yield from _time_conflicts(config)
@@ -487,6 +492,19 @@ def conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
         yield from _duet_conflicts(config)
 
 
+def _quota_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
+    """Yield why the hosts cannot have a soft quota, which limits the real CPU time of actors."""
+    key = "soft_quota_cores"
+    if is_system(config.protocol):
+        yield key, f"must be 0: {config.protocol} is an external system, so it needs a test bed"
+    if config.backend != "ray":
+        yield key, f"must be 0 with backend = {config.backend}; a soft quota needs backend = ray"
+    if config.models_cpu:
+        yield key, "must be 0 with a modelled CPU; leave out the profile or its CPU costs"
+    if config.soft_quota_cores < QUOTA_CORES_MIN:
+        yield key, f"must be 0, or at least {QUOTA_CORES_MIN}"
+
+
 def _duet_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
     """Yield what the runs of a duet would have to share: cores, files, or the moment of the end."""
     obstacles = {
@@ -495,6 +513,7 @@ def _duet_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
         "faults": bool(config.faults),
         "slow_hosts": bool(config.slow_hosts),
         "cores_per_host": config.cores_per_host > 0,
+        "soft_quota_cores": config.soft_quota_cores > 0,
         f"crash_model = {config.crash_model}": config.crash_model != "crash_stop",
         f"run_length = {config.run_length}": config.run_length != "fixed",
     }

@@ -32,7 +32,8 @@ def _lack_of(config: WorkloadConfig, resource: Resource) -> str:
     """
     if resource == "disk" and not (config.models_disk and config.crash_model == "full"):
         return "needs a modelled disk, such as disk = ssd, and crash_model = full"
-    if resource == "cpu" and config.is_modelled and not config.models_cpu:
+    has_cpu = config.models_cpu or config.soft_quota_cores
+    if resource == "cpu" and config.is_modelled and not has_cpu:
         return "needs a modelled CPU, such as profile = srds12"
     has_link = config.egress_mbit_s or config.ingress_mbit_s
     if resource == "link" and config.is_modelled and not has_link:

@@ -100,11 +100,13 @@ class Network:
         self.name = name
 
     def add_switch(self) -> None:
-        """Create the switch. Add the hosts after it."""
+        """Create the switch and the `idle_cgroup`. Add the hosts after it."""
         switch = self._namespace(_SWITCH)
         _run_command(f"ip netns add {switch}")
         _run_command(f"ip -netns {switch} link add name {_SWITCH} type bridge")
         _run_command(f"ip -netns {switch} link set dev {_SWITCH} up")
+        if self.idle_cgroup is not None:
+            cgroups.create_idle_cgroup(self.idle_cgroup)
 
     def add_host(self, host: str, address: str, limits: Limits) -> None:
         """Create a host with an address such as 198.18.0.1/24."""
@@ -185,6 +187,13 @@ class Network:
             _run_command(f"ip netns delete {self._namespace(host)}")
         for group in (*groups, *filter(Path.is_dir, self._cgroups)):
             cgroups.remove_cgroup(group)
+        if self.idle_cgroup is not None and self.idle_cgroup.is_dir():
+            cgroups.remove_cgroup(self.idle_cgroup)
+
+    @property
+    def idle_cgroup(self) -> Path | None:
+        """The control group for busy loops, which gets only the CPU time that all others leave."""
+        return self._cgroup and self._cgroup.with_suffix(".idle")
 
     @property
     def _cgroups(self) -> list[Path]:

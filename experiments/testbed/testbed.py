@@ -20,6 +20,7 @@ from pathlib import Path
 
 from actors.cluster.external_systems.host_node import TESTBED_VARIABLE
 from actors.runtime.machine import LINK_VARIABLE
+from actors.runtime.steady_cores import IDLE_CGROUP_VARIABLE
 from experiments.errors import SUDO_PAXOSCOPE, InputError, RunFailed, Terminated
 from experiments.signals import signals_ignored
 from experiments.testbed import network, ray_start
@@ -226,6 +227,7 @@ class Testbed:
             **({} if host == HEAD else _QUIET_RAY),
             **_environment(),
             "TMPDIR": str(self.folder / host),
+            IDLE_CGROUP_VARIABLE: str(self.network.idle_cgroup or ""),
             LINK_VARIABLE: "0" if host == HEAD else str(self._rate_file),
         }
 

@@ -80,9 +80,12 @@ def explain(run: Run, counters: pd.DataFrame) -> BottleneckSummary:
 def _describe_real_limits(run: Run) -> Iterator[str]:
     """Describe the signs of saturation that the utilization of a real host does not show."""
     if run.get("throttled_share", 0.0) >= _NOTABLE_SHARE:
-        yield f"A host was throttled by its CPU quota {run['throttled_share']:.0%} of the time."
+        quota = "soft CPU quota" if run.get("lost_quota_share", math.nan) >= 0 else "CPU quota"
+        yield f"A host was throttled by its {quota} {run['throttled_share']:.0%} of the time."
     elif cause_of(run) is Cause.CPU and has_real_hosts(run) and not is_external(run):
         yield "An actor is single-threaded, so it can use at most one core."
+    if run.get("lost_quota_share", 0.0) >= _NOTABLE_SHARE:
+        yield f"A host lost {run['lost_quota_share']:.0%} of its soft quota, waiting for a core."
     if run.get("congested_share", 0.0) >= _NOTABLE_SHARE:
         yield f"A host's link was congested {run['congested_share']:.0%} of the time."
 

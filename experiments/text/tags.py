@@ -42,6 +42,7 @@ _CPU_BOUND_RPS = 10_000
 
 _CORES = {
     CoreKind.QUOTA: "{}-core quota per host",
+    CoreKind.SOFT_QUOTA: "{}-core soft quota per host",
     CoreKind.PINNED: "{} pinned {} per host",
     CoreKind.UNPINNED: "{} unpinned {} per host",
     CoreKind.SHARED: "{} shared {}",
@@ -188,8 +189,9 @@ def places(runs: pd.DataFrame) -> list[str]:
     real = runs[is_on_ray & ~is_modelled]
     if len(real):
         texts.append(", ".join([_real_place(real), *_real_limits(real)]))
-    if (is_on_ray & is_modelled).any():
-        texts.append("on Ray, with modelled hosts")
+    modelled = runs[is_on_ray & is_modelled]
+    if len(modelled):
+        texts.append(", ".join(["on Ray, with modelled hosts", *_real_cores(modelled)]))
     return [*texts, *setting_names.value_texts("backend", runs["backend"][~is_on_ray]).values()]
 
 
@@ -209,6 +211,10 @@ def _real_limits(runs: pd.DataFrame) -> Iterator[str]:
     if rates.any():
         texts = setting_names.value_texts("egress_mbit_s", sorted(rates.dropna().unique()))
         yield f"{listed(texts.values(), 'or')} links{_unless_all(rates)}"
+    yield from _real_cores(runs)
+
+
+def _real_cores(runs: pd.DataFrame) -> Iterator[str]:
     for kind, cores in cores_by_kind(runs).items():
         amount = listed((f"{each:g}" for each in sorted(cores.unique())), "or")
         text = _CORES[kind].format(amount, "core" if amount == "1" else "cores")

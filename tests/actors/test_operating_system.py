@@ -17,6 +17,7 @@ import pytest
 
 from actors import operating_system
 from actors.cluster.inventory import this_node
+from experiments.analysis.warnings.result_checks import check_results
 from experiments.storage import store
 from experiments.storage.environment import ROOT
 from tests.support.command import Command
@@ -218,6 +219,16 @@ def test_a_suite_runs_on_ray_without_linux_but_cannot_pin_cores(tmp_path: Path) 
     assert runs.loc["all", "outcome"] == "ok"
     assert runs.loc["all", "completed"] > 0
     assert "cores_per_host" in runs.loc["pinned", "outcome"]
+
+
+@pytest.mark.ray
+@pytest.mark.long
+def test_a_soft_quota_works_without_linux_but_warns_of_sleeping_cores(tmp_path: Path) -> None:
+    (tmp_path / "s.toml").write_text(f"{SUITE}duration_s = 3\nsoft_quota_cores = 0.05\n")
+    without_linux(tmp_path, "run s.toml --no-report")
+    runs = store.read_runs(tmp_path / "results" / "s")
+    assert runs["cpu_cores_leader_host"].item() == pytest.approx(0.05, rel=0.1)
+    assert "sleeping-cores" in set(check_results(runs)["rule"])
 
 
 WITH_REAPER = """

@@ -217,6 +217,8 @@ def _meters(node: PlacedNode, nodes: Sequence[PlacedNode]) -> list[_Meter]:
     """Return a node's meters. A link has one if the load of any link is known."""
     has_room_for_cores = node.host_cores is not None and len(nodes) <= _ROOMY_NODES_MAX
     name = f"CPU, {_cores(node)}" if has_room_for_cores else "CPU"
+    if node.has_soft_quota and has_room_for_cores and len(node.replicas) > 1:
+        name = f"Busiest host, {_cores(node)}"
     meters = [_Meter(name, _percent(node.cpu_share), node.cpu_share)]
     if any(map(has_link_load, nodes)):
         text = _percent(node.link_share)
@@ -264,6 +266,8 @@ def _busier_mbit_s(node: PlacedNode) -> float | None:
 def _cores(node: PlacedNode) -> str:
     if node.host_cores is None:
         return ""
+    if node.has_soft_quota:
+        return f"{format_rounded(node.host_cores)}-core soft quota"
     return f"{format_rounded(node.host_cores)} {'core' if node.host_cores == 1 else 'cores'}"
 
 

@@ -211,6 +211,8 @@ def _host_panels(run: "pd.Series[Any]", counters: pd.DataFrame, end_s: float) ->
     cores = capacities["cpu_cores"]
     is_modelled = np.isfinite(cores) and not has_real_hosts(as_run(run))
     cpu_counter = "modelled_cpu_s" if is_modelled else "cpu_s"
+    if run["soft_quota_cores"]:
+        cpu_counter = "charged_s"
     cpu = rate_panel("CPU per host<br>(cores)", cpu_counter, 1.0, cores)
     if used["cpu_cores"].isna().any():
         cpu = cpu._replace(lines=[], placeholder=theme.NOT_MODELLED)

@@ -4,12 +4,15 @@ import pandas as pd
 
 from experiments.analysis.real_hardware import has_clients_on_hosts
 from experiments.analysis.warnings.rule import Rule
-from experiments.metrics.bottlenecks.detection import REAL_SATURATED_SHARE
+from experiments.metrics.bottlenecks.detection import LOST_QUOTA_SHARE_MAX, REAL_SATURATED_SHARE
 from experiments.schema.bottleneck import Cause
 from experiments.schema.validity import is_on_other_hardware
 
 MIXED_HARDWARE = "other-hardware"
 """The name of the rule about the runs that `experiments.storage.other_hardware` sets aside."""
+
+SPEED_GAP_SHARE_MAX = 0.15
+"""How much the machine's speed may differ between the runs of two protocols that are compared."""
 
 
 def _is_bound_by_shared_machine(runs: pd.DataFrame) -> "pd.Series[bool]":
@@ -17,7 +20,13 @@ def _is_bound_by_shared_machine(runs: pd.DataFrame) -> "pd.Series[bool]":
     # A host that uses up its quota has got all that it was meant to have.
     lacks_cores = (runs["limited_by"] == Cause.CPU) & ~(runs["throttled_share"] > 0)
     is_bound = (runs["limited_by"] == Cause.MACHINE) | (is_saturated & lacks_cores)
-    return is_bound & (runs["nodes"] > 1) & (runs["machines"] == 1) & ~runs["is_modelled"]
+    seem_apart = (runs["nodes"] > 1) | (runs["soft_quota_cores"] > 0)
+    is_on_one_machine = seem_apart & (runs["machines"] == 1) & ~runs["is_modelled"]
+    return is_bound & is_on_one_machine & ~_has_starved_host(runs)
+
+
+def _has_starved_host(runs: pd.DataFrame) -> "pd.Series[bool]":
+    return runs["lost_quota_share"] > LOST_QUOTA_SHARE_MAX
 
 
 ABOUT_HARDWARE = {
@@ -40,12 +49,39 @@ ABOUT_HARDWARE = {
         concerns=("throughput", "latency"),
     ),
     "saturated-machine": Rule(
-        condition="Unmodelled hosts on separate Ray nodes shared one machine, as on a test bed. "
+        condition="Unmodelled hosts with separate Ray nodes or soft quotas shared one machine. "
         "`limited_by` is `machine`, or a CPU without a quota while the machine was saturated.",
         finds=_is_bound_by_shared_machine,
-        message="All nodes shared one machine, whose cores were {machine_share:.0%} utilized, so "
+        message="All hosts shared one machine, whose cores were {machine_share:.0%} utilized, so "
         "the result reflects this machine rather than the hosts",
         manual_fix="Give the hosts smaller CPU quotas or slower links, or use more machines.",
         concerns=("throughput", "latency"),
+    ),
+    "starved-host": Rule(
+        condition=f"Over {LOST_QUOTA_SHARE_MAX:.0%} of a host's soft quota expired while the host "
+        "waited for a core.",
+        finds=_has_starved_host,
+        message="The machine could not give a host {lost_quota_share:.0%} of its soft quota, so "
+        "the throughput is a lower bound",
+        manual_fix="Close other programs or lower the quota, and rerun into a new result folder.",
+        concerns=("throughput", "latency"),
+    ),
+    "sleeping-cores": Rule(
+        condition="Hosts had a soft quota, but `cores_kept_awake` is 0: the system is not Linux, "
+        "or busy loops would have used up a cgroup quota.",
+        finds=lambda runs: runs["cores_kept_awake"] == 0,
+        message="The cores could not be kept awake and equally fast. That slows a protocol with "
+        "one busy host, so a speedup over it may be inflated",
+        manual_fix="For publication, measure on Linux, outside a container with a CPU limit.",
+        concerns=("throughput",),
+    ),
+    "changing-speed": Rule(
+        condition=f"Under a soft quota, `speed_probe_ms` differs by over {SPEED_GAP_SHARE_MAX:.0%} "
+        "between the protocols in one repeat of a point.",
+        finds=lambda runs: runs["speed_gap_share"] > SPEED_GAP_SHARE_MAX,
+        message="The machine's speed changed by {speed_gap_share:.0%} between the protocols' "
+        "runs, so their ratio may be off by that much",
+        manual_fix="Add repeats, or rerun into a new result folder on a quieter machine.",
+        concerns=("throughput",),
     ),
 }

@@ -238,7 +238,24 @@ def _facts_of_folder(runs: pd.DataFrame) -> Columns:
         "latest_code": commit[is_latest].max(),
         "nodes_max": runs.groupby(placement)["nodes"].transform("max"),
         "frame_limits": frame_limits(runs),
+        "speed_gap_share": _speed_gap_share(runs),
     }
+
+
+def _speed_gap_share(runs: pd.DataFrame) -> "pd.Series[float] | float":
+    """Return how much the machine's speed differed between each run and the other protocols' runs.
+
+    A run is compared with those of the same repeat and settings. A case may set its own clients.
+    """
+    if runs["speed_probe_ms"].isna().all():
+        return math.nan
+    asked = as_asked(runs)
+    asked = asked.assign(clients=asked["clients"].where(asked["case"] == "", 0))
+    keys = [key for key in POINT if key not in ("protocol", "case", "own_files")]
+    groups = asked.groupby([*varying(asked, keys), "repeat"], dropna=False).ngroup()
+    probes_ms = runs["speed_probe_ms"].groupby(groups)
+    has_rival = runs["protocol"].groupby(groups).transform("nunique") > 1
+    return (probes_ms.transform("max") / probes_ms.transform("min") - 1).where(has_rival)
 
 
 def _by_percentile(runs: pd.DataFrame) -> pd.DataFrame:

@@ -5,15 +5,16 @@ The first of these causes that applies is the bottleneck:
 1. Saturated hosts left a follower ever further behind, so the throughput cannot last. But on equal
    hosts a saturated link stays the bottleneck: TCP shares it unevenly. Lag is a separate fact.
 2. Open-loop clients got the rate that they offered.
-3. A host resource was saturated. If small batches wasted it, the bottleneck is their maximum size
+3. The machine could not give some host its soft quota, even if another host saturated its own.
+4. A host resource was saturated. If small batches wasted it, the bottleneck is their maximum size
    or, if they were not full, the batch delay.
-4. A client actor, the clients' link, or a machine that actors share was saturated.
-5. Something unobservable on real hosts may have been saturated: the bottleneck is undetermined.
+5. A client actor, the clients' link, or a machine that actors share was saturated.
+6. Something unobservable on real hosts may have been saturated: the bottleneck is undetermined.
    Likewise below the computed capacity, if batches were few and one more would saturate a resource.
-6. The run reached the computed capacity, so its busiest resource is the bottleneck. In a short run,
+7. The run reached the computed capacity, so its busiest resource is the bottleneck. In a short run,
    the utilization of a saturated resource can stay just below the threshold.
-7. Full batches, or between regions any batches, waited for a window, or hosts applied backpressure.
-8. Every resource had room and nothing waited, so there were too few clients.
+8. Full batches, or between regions any batches, waited for a window, or hosts applied backpressure.
+9. Every resource had room and nothing waited, so there were too few clients.
 
 The columns that end in `_share` are fractions from 0 to 1.
 
@@ -43,6 +44,7 @@ from experiments.schema.bottleneck import (
     Place,
     busiest_resource,
     cause_of,
+    is_at_soft_quota,
 )
 from experiments.schema.rows import Run, RunOrPoint, as_run, cell, is_external, runs_in
 from experiments.suite.run_config import RunConfig, config_of
@@ -52,6 +54,9 @@ REAL_SATURATED_SHARE = 0.85
 
 AT_CAPACITY_SHARE = 0.95
 """Share of the computed capacity from which no setting can raise the throughput much."""
+
+LOST_QUOTA_SHARE_MAX = 1 - SATURATED_SHARE
+"""A host that loses more of its soft quota for lack of a core could not have saturated it."""
 
 BUSY_SHARE_MIN = 0.8
 """Below this utilization, the computed capacity does not describe the run, as when reads miss."""
@@ -100,9 +105,10 @@ def limited_by(run: Run) -> Cause:
             return busiest_resource(run).cause
     if _got_offered_rate(run, config):
         return Cause.OFFERED_RATE
-    if is_saturated:
-        return _cause_on_saturated_hosts(run, config)
-    return _cause_without_saturation(run, config)
+    if run.get("lost_quota_share", 0.0) > LOST_QUOTA_SHARE_MAX:
+        return Cause.MACHINE
+    find_cause = _cause_on_saturated_hosts if is_saturated else _cause_without_saturation
+    return find_cause(run, config)
 
 
 def _cause_without_saturation(run: Run, config: RunConfig) -> Cause:
@@ -206,7 +212,7 @@ def _is_link_bound_on_equal_hosts(run: Run) -> bool:
 
 def _cause_on_saturated_hosts(run: Run, config: RunConfig) -> Cause:
     """Return the saturated resource, unless the run wasted it."""
-    if run["batch_loss_share"] > BATCH_LOSS_SHARE_MAX:
+    if run["batch_loss_share"] > BATCH_LOSS_SHARE_MAX and not is_at_soft_quota(run):
         setting_names = batch_settings(config)
         batch_bytes_max = getattr(config, setting_names.size)
         if run.get("batch_bytes_mean", math.nan) < batch_bytes_max / 2:

@@ -252,7 +252,8 @@ def _links_by_congestion(usage: pd.DataFrame, nodes: pd.DataFrame) -> tuple[Util
 
 def _shared_cores_share(config: RunConfig, run: Run, nodes: pd.DataFrame) -> float:
     """Return the highest utilization of a quota or a machine that belongs to no single host."""
-    is_resource_of_host = nodes["has_quota_of_one_host"] & (not config.is_modelled)
+    is_limit = (nodes["soft_quota"] > 0) | (not config.is_modelled)
+    is_resource_of_host = nodes["has_quota_of_one_host"] & is_limit
     share = nodes.loc[~is_resource_of_host, "quota_share"].max()
     if run["nodes"] > 1:
         # Other programs may keep a machine busy, and yet give way to the actors. Whether they do

@@ -45,7 +45,8 @@ def capacities(row: RunOrPoint) -> dict[str, float]:
     # `modelled_cores` limits only modelled CPU.
     models_cpu = any(cell(row, key) for key in CPU_COSTS)
     modelled_cores = row["modelled_cores"] if models_cpu else 0
-    real_cores = _usable_cores(row) if has_real_hosts(row) else math.nan
+    # Beside a modelled link or disk, only a soft quota limits the CPU.
+    real_cores = _usable_cores(row) if has_real_hosts(row) else row["soft_quota_cores"]
     link_mbit_s = float(row.get("link_mbit_s", math.nan))
     return {
         "cpu_cores": _first_limit(modelled_cores, real_cores),
@@ -89,7 +90,7 @@ def has_real_hosts(row: RunOrPoint) -> bool:
     """Return whether the hosts of a run or a point are limited by their Ray nodes' cores and links.
 
     That holds for an external system, and for a protocol whose unmodelled hosts have their own
-    nodes or cores.
+    nodes, cores or soft quotas.
     """
     if is_external(row):
         return True
@@ -98,6 +99,6 @@ def has_real_hosts(row: RunOrPoint) -> bool:
 
 
 def _has_own_resources(row: RunOrPoint) -> bool:
-    """Return whether each host had a node or cores of its own. Older results show it by a link."""
+    """Return whether each host had its own node, cores or quota. Older results show a link."""
     has_node = row.get("own_node", math.nan) > 0 or row.get("link_mbit_s", math.nan) > 0
-    return bool(has_node or row["cores_per_host"])
+    return bool(has_node or row["cores_per_host"] or row["soft_quota_cores"])

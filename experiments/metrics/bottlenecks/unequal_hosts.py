@@ -7,7 +7,7 @@ host counts as slow even if `slow_hosts` did not cause it.
 import pandas as pd
 from msgspec.structs import asdict
 
-from actors.protocols.speeds import HostSpeeds, Speeds
+from actors.protocols.speeds import FULL_SPEEDS, HostSpeeds, Speeds
 from experiments.metrics.bottlenecks.host_resources import capacities, has_real_hosts
 from experiments.metrics.host_usage import USAGE, usage_by_host
 from experiments.metrics.measurement_window import in_window, measured_window
@@ -31,6 +31,9 @@ def capacities_by_host(run: Run, counters: pd.DataFrame) -> pd.DataFrame:
         capacities(as_run({**run, **asdict(config.limits_of(host)), **measured.get(host, {})}))
         for host in range(config.replicas)
     )
+    if config.is_modelled and config.soft_quota_cores:
+        speeds = config.host_speeds()
+        available["cpu_cores"] *= [speeds.get(host, FULL_SPEEDS).cpu for host in available.index]
     if has_real_hosts(run) and measured:
         used_cores = usage_by_host(counters, *measured_window(run)).set_index("host")["cpu_cores"]
         cores_min = used_cores.clip(upper=limits["host_cores"]).reindex(available.index)

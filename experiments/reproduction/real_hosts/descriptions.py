@@ -48,19 +48,25 @@ def _describe_cpu(hardware: Hardware, *, is_on_wsl: bool) -> str:
     if not hardware.has_quota:
         return "Each host is pinned to a core that no other host or client uses."
     sentence = "Hosts share cores, and the kernel enforces each host's CPU quota."
-    if hardware.setup is Setup.TEST_BED:
+    if hardware.setup is Setup.SOFT_QUOTA:
+        sentence = "Hosts share cores, and each sleeps whenever it has used up its CPU quota."
+    if hardware.has_test_bed:
         sentence += " The runs with large requests, a low load or a crash have no quota."
+    elif hardware.setup is Setup.SOFT_QUOTA:
+        sentence += " The runs with a low load have no quota."
     if hardware.keeps_cores_awake:
         sentence += " Lowest-priority busy loops keep the cores awake."
     return sentence
 
 
 def _describe_links(hardware: Hardware) -> str:
-    if hardware.setup is Setup.TEST_BED:
+    if hardware.has_test_bed:
         return (
             f"Links are limited to {hardware.link_mbit_s:,g} Mbit/s in runs with large requests "
             "or a crash, and are otherwise unlimited."
         )
+    if hardware.setup is Setup.SOFT_QUOTA:
+        return "Messages cross the loopback interface, so links are unlimited."
     if not hardware.hosts_apart_max:
         return "Hosts share nodes with clients or with each other, so they have no dedicated links."
     speed = "no speed" if hardware.link_mbit_s is None else f"{hardware.link_mbit_s:,g} Mbit/s"

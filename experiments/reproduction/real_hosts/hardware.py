@@ -11,7 +11,7 @@ import msgspec
 
 from actors.cluster.inventory import Node, client_nodes
 from experiments.runner.planning.fairness import machine_cores, slowest_link_mbit_s, usable_cores
-from experiments.testbed import cgroups
+from experiments.suite.run_config import QUOTA_CORES_MIN
 
 HOST_COUNTS = (3, 5, 7, 9, 11)
 """The numbers of hosts in the paper."""
@@ -22,14 +22,14 @@ PREDICTED_HOSTS = 7
 QUOTA_MIN = 0.045
 """The minimum cores per host on the reference machine; a slower one needs proportionally more.
 
-An S-Paxos host spends a fifth of that on idle overhead, which lowers the speedup by a tenth.
+With less, idle overhead takes a noticeable part of the quota, and batches leave before they fill.
 """
 
-MACHINE_SHARE = 0.8
-"""The share of a test bed's machine that hosts and clients may use together."""
+QUOTA_MAX = 0.5
+"""The largest soft quota. Nearer a whole core, one thread could not make up for late wake-ups."""
 
-JPAXOS_CORES = 2
-"""What JPaxos and its clients use at its peak, in units of a host's cores."""
+MACHINE_SHARE = 0.8
+"""The share of one machine that hosts and clients may use together."""
 
 LINKED_HOST_CORES = 0.15
 """The cores that a test bed needs per host and client, if slow links are the bottleneck."""
@@ -43,8 +43,10 @@ class Setup(StrEnum):
 
     CLUSTER = "cluster"
     PINNED_CORES = "pinned cores"
+    SOFT_QUOTA = "soft quota"
+    """The hosts share one machine. With root, a test bed also gives them links of their own."""
     TEST_BED = "test bed"
-    """Built by the measurement, so that it can change the limits between suites."""
+    """The measurement builds one with cgroup quotas. Only folders of releases up to 1.1 use it."""
 
 
 class Hardware(msgspec.Struct, frozen=True, kw_only=True):
@@ -78,6 +80,12 @@ class Hardware(msgspec.Struct, frozen=True, kw_only=True):
         """Whether a host has less than a core."""
         return self.host_cores < 1
 
+    @property
+    def has_test_bed(self) -> bool:
+        """Whether the measurement builds a test bed, for all suites or for some."""
+        has_links = self.setup is Setup.SOFT_QUOTA and self.hosts_apart_max > 0
+        return has_links or self.setup is Setup.TEST_BED
+
     def client_actors(self, hosts: int) -> int:
         """Return the number of client processes needed for `hosts` hosts."""
         return math.ceil(self.host_cores * client_cores(hosts))
@@ -85,8 +93,8 @@ class Hardware(msgspec.Struct, frozen=True, kw_only=True):
     def differences(self, other: "Hardware") -> list[str]:
         """Return the fields in which other hosts differ. Spare machines and cores do not count."""
         spare = ["machines", "cores", "client_actors_apart"]
-        if self.has_duets and other.has_duets:  # These depend on the machine's current speed.
-            spare = ["hosts_max", "host_cores"]
+        if self.setup in (Setup.SOFT_QUOTA, Setup.TEST_BED):  # The quotas were sized for the cores.
+            spare = []
         fields = [name for name in self.__struct_fields__ if name not in spare]
         return [name for name in fields if getattr(self, name) != getattr(other, name)]
 
@@ -134,36 +142,43 @@ def on_nodes(nodes: Sequence[Node], setup: Setup) -> Hardware | None:
     )
 
 
-def on_test_bed(machine: Node, slowness: float) -> Hardware | None:
-    """Return the most hosts of a test bed on a machine, or None if fewer than three fit.
+def with_soft_quota(machine: Node, slowness: float, *, has_test_bed: bool) -> Hardware | None:
+    """Return the most hosts that can share a machine, or None if fewer than three can.
 
     The machine takes `slowness` times as long as the reference. If it is too slow for three hosts,
     they get all that it has, and `are_too_small`.
     """
-    machine = machine.with_equal_cores()  # Hosts with a quota run on any core of the test bed.
+    machine = machine.with_equal_cores()  # Hosts with a quota run on any of these.
     usable_percent = 100 * MACHINE_SHARE * machine.cores
     quotas = {
-        hosts: math.floor(usable_percent / (cores_needed(hosts) + JPAXOS_CORES)) / 100
+        hosts: min(QUOTA_MAX, math.floor(usable_percent / cores_needed(hosts)) / 100)
         for hosts in HOST_COUNTS
     }
-    possible = [hosts for hosts, quota in quotas.items() if quota >= cgroups.CORES_MIN]
+    possible = [hosts for hosts, quota in quotas.items() if quota >= QUOTA_CORES_MIN]
     if not possible:
         return None
     fitting = [hosts for hosts in possible if not are_too_small(quotas[hosts], slowness)]
     hosts_max = max(fitting, default=min(possible))
     linked = [n for n in HOST_COUNTS if LINKED_HOST_CORES * cores_needed(n) <= machine.cores]
+    hosts_apart_max = max(linked, default=0) if has_test_bed else 0
     return Hardware(
-        setup=Setup.TEST_BED,
+        setup=Setup.SOFT_QUOTA,
         hosts_max=hosts_max,
         host_cores=quotas[hosts_max],
-        hosts_apart_max=max(linked),
-        has_duets=True,
-        link_mbit_s=TEST_BED_MBIT_S,
+        hosts_apart_max=hosts_apart_max,
+        link_mbit_s=TEST_BED_MBIT_S if hosts_apart_max else None,
         machines=1,
         cores=len(machine.core_ids),
         cpu_models=(machine.cpu_model,),
-        keeps_cores_awake=machine.cores == len(machine.core_ids),  # It would use up a quota.
+        # Busy loops need Linux, and would use up a cgroup quota.
+        keeps_cores_awake=machine.can_pin and machine.cores == len(machine.core_ids),
     )
+
+
+def moved_to(stored: Hardware, machine: Node) -> Hardware:
+    """Return stored hosts with quotas as another machine would run them, whatever its speed."""
+    cores = len(machine.with_equal_cores().core_ids)
+    return msgspec.structs.replace(stored, cores=cores, cpu_models=(machine.cpu_model,))
 
 
 def are_too_small(host_cores: float, slowness: float) -> bool:

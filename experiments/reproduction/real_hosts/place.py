@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from experiments.reproduction.real_hosts.hardware import Hardware
+from experiments.reproduction.real_hosts.hardware import Hardware, Setup
 from experiments.reproduction.real_hosts.stored import hardware_of
 from experiments.storage.reproduction_files import known_options
 
@@ -23,6 +23,8 @@ def place_of_hardware(hardware: Hardware) -> str:
     place = "emulated on one machine"
     if hardware.machines > 1:
         place = f"on {hardware.machines} machines"
+    if hardware.setup is Setup.SOFT_QUOTA:
+        return f"on Ray, on one machine, {hardware.host_cores:g}-core soft quota per host"
     if hardware.has_quota:
         return f"{place}, {hardware.host_cores:g} cores per host"
     return place

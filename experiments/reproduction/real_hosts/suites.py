@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from experiments.analysis.estimates.precision import REPEATS_FOR_CONFIDENCE
+from experiments.errors import SUDO_PAXOSCOPE
 from experiments.reproduction.readings import COMPARED
 from experiments.reproduction.real_hosts.hardware import (
     HOST_COUNTS,
@@ -19,12 +20,19 @@ from experiments.reproduction.real_hosts.hardware import (
 from experiments.runner.planning.fairness import fair_settings, large_request_bytes
 from experiments.runner.planning.margins import REAL_CPU_COSTS
 from experiments.suite import Suite, parse
-from experiments.suite.measured_suites import CLIENTS, CRASHES, LINKS, REPLICAS, UNLOADED
+from experiments.suite.measured_suites import CLIENTS, CRASHES, LINKS, NAMES, REPLICAS, UNLOADED
 from experiments.suite.run_config import UNPLANNED_WINDOWS, RunConfig, Value
 
-WITH_QUOTA = (REPLICAS, CLIENTS)
+_CPU_BOUND = (REPLICAS, CLIENTS)
+
 WITH_SLOW_LINKS = (LINKS, CRASHES)
-"""The suites for which our test bed sets each limit. Other hardware keeps its own limits."""
+"""The suites for which our test bed limits the links. Other hardware keeps its own limits."""
+
+LINKS_COMMAND = (
+    f"{SUDO_PAXOSCOPE} reproduce measured --quick --claim real-leader-network "
+    "--out results/reproduction-links"
+)
+"""Tests the link-bound claim. A folder keeps its setup, so this needs one of its own."""
 
 SMALL_REQUEST_BYTES = 20
 
@@ -76,6 +84,9 @@ def suites_for(hardware: Hardware, *, quick: bool) -> dict[str, Suite]:
         "cooldown_s": 0.1,
         **UNPLANNED_WINDOWS,
     }
+    if hardware.setup is Setup.SOFT_QUOTA:
+        for name in with_quota(hardware):
+            documents[name]["base"] |= {**_SMALL_REQUESTS, "soft_quota_cores": hardware.host_cores}
     left_out = why_left_out(hardware)
     return {
         name: parse({**document, "name": name, "base": common | document["base"]})
@@ -84,17 +95,37 @@ def suites_for(hardware: Hardware, *, quick: bool) -> dict[str, Suite]:
     }
 
 
+def on_test_bed(hardware: Hardware) -> set[str]:
+    """Return the suites that run on a test bed which the measurement builds."""
+    if not hardware.has_test_bed:
+        return set()
+    return set(NAMES) if hardware.setup is Setup.TEST_BED else set(NAMES) - set(_CPU_BOUND)
+
+
+def with_quota(hardware: Hardware) -> set[str]:
+    """Return the suites for which the measurement sets a CPU quota, of either kind.
+
+    Throttling would dominate the latency at a low load. Crashes need some limit, or else the
+    survivors would gain the cores of the crashed host.
+    """
+    if hardware.has_test_bed:
+        return set(_CPU_BOUND)
+    return {*_CPU_BOUND, CRASHES} if hardware.setup is Setup.SOFT_QUOTA else set()
+
+
 def why_left_out(hardware: Hardware) -> dict[str, str]:
     """Return the suites that some hardware cannot run, each with the reason as a sentence."""
     reasons = {}
-    if not hardware.hosts_apart_max:
+    if hardware.setup is Setup.SOFT_QUOTA and not hardware.has_test_bed:
+        reasons[LINKS] = f"Slow links need Linux and root. To test them, run: {LINKS_COMMAND}"
+    elif not hardware.hosts_apart_max:
         reasons[LINKS] = (
             "The hosts have no dedicated links. That needs one node per host, and another for the "
             "clients."
         )
     elif (link_mbit_s := hardware.link_mbit_s or 0) > hardware.host_cores * _MBIT_S_PER_CORE:
         reasons[LINKS] = f"A host's CPU cannot saturate its {link_mbit_s:,g} Mbit/s link."
-    if hardware.has_quota and hardware.setup is not Setup.TEST_BED:
+    if hardware.has_quota and hardware.setup is Setup.CLUSTER:
         reasons[UNLOADED] = (
             f"The nodes have a CPU quota of {hardware.host_cores:g} cores, so throttling would "
             "dominate the latency."
@@ -127,8 +158,25 @@ def _peaks_by_hosts(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
             "warmup_s": (3 if hardware.has_duets else 2) if quick else 8,
             "duration_s": (12 if hardware.has_duets else 6) if quick else 12,
         },
-        "axes": {"replicas": hardware.host_counts},
-        "cases": _at_peaks(hardware.hosts_max, _BATCHES_OF_CLIENTS * batch_requests),
+        **_peak_points(hardware, _BATCHES_OF_CLIENTS * batch_requests, quick=quick),
+    }
+
+
+def _peak_points(hardware: Hardware, clients_per_host: int, *, quick: bool) -> dict[str, Any]:
+    """Return the axes and the cases of the CPU-bound peaks."""
+    if hardware.setup is not Setup.SOFT_QUOTA:
+        cases = _at_peaks(hardware.hosts_max, clients_per_host)
+        return {"axes": {"replicas": hardware.host_counts}, "cases": cases}
+    counts = hardware.host_counts
+    if quick:
+        counts = [n for n in counts if n <= PREDICTED_HOSTS or n == hardware.hosts_max]
+    # With the clients of 11 hosts, 3 slow ones would queue each request for longer than a warm-up.
+    return {
+        "cases": {
+            f"{label}, {hosts} hosts": {**case, "replicas": hosts}
+            for hosts in counts
+            for label, case in _at_peaks(hosts, clients_per_host).items()
+        }
     }
 
 
@@ -194,10 +242,13 @@ def _by_clients(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
 
 
 def _unloaded(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
+    most_hosts = hardware.hosts_max
+    if hardware.setup is Setup.SOFT_QUOTA:  # More would only add processes to the shared cores.
+        most_hosts = min(most_hosts, PREDICTED_HOSTS)
     # One client per host, with so few requests that they seldom overlap.
     cases = {
         f"n = {hosts}": {"replicas": hosts, "clients": hosts}
-        for hosts in _host_counts(hardware.hosts_max, quick=quick)
+        for hosts in _host_counts(most_hosts, quick=quick)
     }
     return {
         "description": "latency at low load",

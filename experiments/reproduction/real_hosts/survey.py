@@ -3,7 +3,6 @@
 
 from collections.abc import Iterable, Sequence
 
-from actors import operating_system
 from actors.cluster.demand import Demand
 from actors.cluster.errors import ClusterError
 from actors.cluster.inventory import Node, this_node
@@ -15,21 +14,38 @@ from experiments.reproduction.real_hosts.hardware import HOST_COUNTS, Hardware, 
 from experiments.runner.on_ray.ray_address import find_cluster
 from experiments.runner.progress.machine_pace import least_slowness
 from experiments.suite.run_config import RunConfig
-from experiments.testbed import cgroups, network
+from experiments.testbed import network
 
 _CORES_MIN = hardware.cores_needed(min(HOST_COUNTS))
 
 
-def find_hardware(address: str | None, hosts: int = max(HOST_COUNTS)) -> Hardware:
+def find_hardware(
+    address: str | None, earlier: Hardware | None = None, *, pin_cores: bool = False
+) -> Hardware:
     """Return the hardware of the cluster that `find_cluster` finds, or else of this machine.
 
-    An autoscaler is asked for the nodes of `hosts` hosts and their clients.
+    A machine keeps the setup of an `earlier` measurement. With `pin_cores`, its hosts get a core
+    each, even if few fit. An autoscaler is asked for the nodes of all hosts and their clients.
     Raise InputError, which says what is needed, if three hosts and their clients do not fit.
     """
-    cluster = find_cluster(address)
-    if cluster is None:
-        return _hardware_of_this_machine()
-    return _hardware_of_cluster(nodes_of_cluster(cluster, hosts))
+    if cluster := find_cluster(address):
+        hosts = earlier.hosts_max if earlier else max(HOST_COUNTS)
+        return _hardware_of_cluster(nodes_of_cluster(cluster, hosts))
+    machine = this_node()
+    pinned = hardware.on_nodes([machine], Setup.PINNED_CORES) if machine.can_pin else None
+    if pin_cores and not pinned:
+        raise InputError(
+            f"--pin-cores needs Linux with {_CORES_MIN} physical cores, but this machine has "
+            f"{machine.cores:g}; leave it out"
+        )
+    setup = earlier.setup if earlier else None
+    if pinned and (pin_cores or setup is Setup.PINNED_CORES):
+        return pinned
+    if earlier and setup in (Setup.SOFT_QUOTA, Setup.TEST_BED):
+        return hardware.moved_to(earlier, machine)
+    if pinned and pinned.hosts_max >= hardware.PREDICTED_HOSTS:
+        return pinned
+    return _shared_by_hosts(machine)
 
 
 def nodes_of_cluster(cluster: str, hosts: int) -> list[Node]:
@@ -83,30 +99,19 @@ def _describe_cores(nodes: Iterable[Node]) -> str:
     return f"{cores or 'no'} cores"
 
 
-def _hardware_of_this_machine() -> Hardware:
-    machine = this_node()
-    pinned = None
-    if operating_system.is_linux():
-        pinned = hardware.on_nodes([machine], Setup.PINNED_CORES)
-    if pinned and pinned.hosts_max >= hardware.PREDICTED_HOSTS:
-        return pinned
-    obstacle = _why_no_test_bed()
-    test_bed = None if obstacle else hardware.on_test_bed(machine, least_slowness())
-    if found := test_bed or pinned:
-        return found
-    raise InputError(
-        f"measuring needs a Ray cluster (--address), Linux with {_CORES_MIN} physical cores, or a "
-        f"test bed; this machine has {machine.cores:g}, and "
-        f"{obstacle or 'that is too little for a test bed'}"
-    )
+def _shared_by_hosts(machine: Node) -> Hardware:
+    found = hardware.with_soft_quota(machine, least_slowness(), has_test_bed=_can_build_test_bed())
+    if found is None:
+        raise InputError(
+            f"this machine has {machine.cores:g} cores, too few for 3 hosts; raise its CPU limit, "
+            "or use a Ray cluster (--address)"
+        )
+    return found
 
 
-def _why_no_test_bed() -> str:
-    """Return why this process cannot build a test bed with CPU quotas, or "" if it can."""
+def _can_build_test_bed() -> bool:
     try:
         network.check_prerequisites()
-    except InputError as error:
-        return str(error)
-    if cgroups.cgroup_root() is None:
-        return "a test bed needs writable cgroups for its CPU quotas"
-    return ""
+    except InputError:
+        return False
+    return True

@@ -17,7 +17,7 @@ from ray._private import state
 from actors.cluster import ray_nodes
 from actors.cluster.errors import ClusterError
 from actors.cluster.node_agent import NodeAgent, NodeAgents
-from actors.host_limits.resource_budget import BUDGET_SUFFIX
+from actors.runtime.shared_numbers import BUDGET_SUFFIX
 from experiments.runner.on_ray.ray_backend import RayBackend
 from tests.support.on_ray import TIMEOUT_S
 

@@ -7,10 +7,11 @@ import pandas as pd
 import pytest
 
 from actors.cluster.demand import Place
-from actors.cluster.telemetry import NODE_COUNTERS, LiveMetrics
+from actors.cluster.telemetry import NODE_COUNTERS, LiveMetrics, TelemetryUpdate
 from actors.protocols.types import NodeId
 from experiments.metrics.placement_rows import live_rows, measured_rows
 from experiments.schema.tables import PLACEMENT_COLUMNS
+from experiments.storage.run_placement import to_placement
 from experiments.suite.run_config import BIN_S, RunConfig
 
 CLIENT = NodeId("client_actor", 0)
@@ -58,6 +59,15 @@ def live(config: RunConfig, samples: Samples) -> pd.DataFrame:
                 actor, after(time_s * config.dilation, sample) | {"time_s": time_s}, None
             )
     return pd.DataFrame(live_rows(config, PLACES, metrics.latest(models_cpu=False)))
+
+
+def test_a_node_shows_the_soft_quota_of_its_busiest_host() -> None:
+    places = dict.fromkeys(REPLICAS, PLACES[REPLICAS[0]])
+    soft = QUOTA | {"soft_quota": 1.0}
+    nodes = {REPLICAS[0]: soft, REPLICAS[1]: soft | {"quota_cpu_s": 0.1}}
+    update = TelemetryUpdate(1.0, 0.0, np.zeros(1), {}, nodes)
+    (node,) = to_placement(live_rows(RunConfig(), places, update)).nodes
+    assert (node.host_cores, node.cpu_share, node.has_soft_quota) == (0.5, 0.8, True)
 
 
 @pytest.mark.parametrize("rows_of", [stored, live])

@@ -18,7 +18,7 @@ LINKS_AND_CRASHES = "measured", "--quick", "--claim=real-leader-network", "--fig
 
 @pytest.fixture(autouse=True)
 def _on_one_machine(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(measure, "find_hardware", lambda *_: ONE_MACHINE)
+    monkeypatch.setattr(measure, "find_hardware", lambda *_, **__: ONE_MACHINE)
 
 
 @pytest.mark.long
@@ -42,7 +42,7 @@ def test_it_announces_runs_and_reports_what_the_hardware_allows(
     assert stage.run(*LINKS_AND_CRASHES).exit_code == 0
     assert len(stage.ran) == runs
 
-    monkeypatch.setattr(measure, "find_hardware", lambda *_: cluster())
+    monkeypatch.setattr(measure, "find_hardware", lambda *_, **__: cluster())
     result = stage.run(*LINKS_AND_CRASHES)
     assert result.exit_code == 2
     assert "other hardware" in result.stderr
@@ -57,6 +57,7 @@ def test_it_announces_runs_and_reports_what_the_hardware_allows(
         ("measured", "--figure=ablation"),
         ("spaxos", "--claim=real-spaxos-ratio"),
         ("spaxos", "--figure=real_peaks"),
+        ("spaxos", "--pin-cores"),
     ],
 )
 def test_real_and_modelled_hosts_are_not_mixed(stage: Stage, arguments: tuple[str, ...]) -> None:

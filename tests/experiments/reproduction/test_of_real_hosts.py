@@ -10,8 +10,8 @@ from experiments.suite.measured_suites import LINKS, REPLICAS, UNLOADED
 from tests.experiments.reproduction.made_up_points import score, table, with_too_few_clients
 from tests.experiments.reproduction.real_hosts.made_up import (
     all_points,
-    bed_on,
     cluster,
+    laptop,
     peaks,
     with_interval,
 )
@@ -65,7 +65,13 @@ def test_no_verdict_on_real_hosts_rests_on_an_assumption() -> None:
 @pytest.mark.system
 def test_hardware_gives_no_verdict_on_what_it_cannot_test() -> None:
     assert _not_testable(cluster()) == set()
-    assert _not_testable(bed_on(2)) == {"spaxos-peak", "jpaxos-peak", "jpaxos-saturates", "latency"}
+    assert _not_testable(laptop(2, is_root=True)) == {
+        "spaxos-peak",
+        "jpaxos-peak",
+        "jpaxos-saturates",
+        "latency",
+    }
+    assert _not_testable(laptop(2)) - _not_testable(laptop(2, is_root=True)) == {"leader-network"}
     assert _not_testable(cluster(1, 12)) == {"leader-network"}
     by_hosts = {"spaxos-ratio", "spaxos-grows", "jpaxos-replicas", "model"}
     assert _not_testable(cluster(1, 6)) == {*by_hosts, "leader-network"}
@@ -77,9 +83,9 @@ def test_links_that_one_core_cannot_fill_do_not_test_the_claim_on_them() -> None
 
 
 def test_a_claim_without_a_verdict_keeps_its_value_and_says_why() -> None:
-    row = _scores(bed_on(2), all_points())["spaxos-peak"]
+    row = _scores(laptop(2, is_root=True), all_points())["spaxos-peak"]
     assert "438,000" in row["ours"]
-    assert "0.11 cores" in row["reason"]
+    assert "0.08 cores" in row["reason"]
 
 
 @pytest.mark.parametrize(
@@ -156,6 +162,6 @@ def test_the_bottleneck_of_jpaxos_and_its_peak_are_judged_separately() -> None:
         scores = _scores(hardware, {REPLICAS: rows})
         return [scores[name]["verdict"] for name in ("jpaxos-bottleneck", "jpaxos-peak")]
 
-    assert verdicts(bed_on(2), 8000) == ["reproduced", "not testable"]
+    assert verdicts(laptop(2, is_root=True), 8000) == ["reproduced", "not testable"]
     assert verdicts(cluster(), 8000) == ["reproduced", "not reproduced"]
     assert verdicts(cluster(), 70_000, limited_by="uplink") == ["not reproduced", "reproduced"]

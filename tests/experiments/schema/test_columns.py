@@ -11,6 +11,7 @@ from actors.protocols.config import WorkloadConfig
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.types import NodeId
 from actors.runtime import host_meter
+from actors.runtime.soft_quota import SoftQuota
 from experiments.runner.sweep import run_all
 from experiments.schema.bottleneck import Cause
 from experiments.schema.columns import CAUSES, described_tables
@@ -80,6 +81,8 @@ def counter_columns(folder: Path) -> set[str]:
             actors.append(CoordinatorActor(0, config, b"", str(folder / "coordinator")))
         for actor in actors:
             found.update(asyncio.run(columns(actor)))
+    config = WorkloadConfig(replicas=1, soft_quota_cores=0.5)
+    found.update(asyncio.run(columns(ReplicaActor(0, config, b"", str(folder)))))
     return found | asyncio.run(ray_transport_columns())
 
 
@@ -89,20 +92,23 @@ async def ray_transport_columns() -> set[str]:
     return set(Called(replica).transport.counts())
 
 
-def meter_columns(monkeypatch: pytest.MonkeyPatch) -> set[str]:
-    """Return the columns of a node that has a quota and an interface."""
+def meter_columns(monkeypatch: pytest.MonkeyPatch, folder: Path) -> set[str]:
+    """Return the columns of a node that has an interface, and either kind of quota."""
     usage = dict.fromkeys(("quota_cpu_s", "quota_exhausted_s", "throttled_s"), 0.0)
     traffic = dict.fromkeys(("network_bytes_out", "network_bytes_in"), 0.0)
     monkeypatch.setattr(host_meter, "QuotaUsage", lambda: Mock(cores=1.0, totals=lambda: usage))
     monkeypatch.setattr(host_meter, "Interface", lambda _: Mock(counts=lambda: traffic))
     gauges, counts = host_meter.HostMeter("192.0.2.1", is_alone=True).sample()
-    return {*gauges, *counts}
+    quota = SoftQuota(0.01, folder, 0)
+    soft = host_meter.HostMeter("192.0.2.1", is_alone=True, soft_quota=quota).sample()
+    quota.close()
+    return {*gauges, *counts}.union(*soft)
 
 
 def test_every_column_of_the_counters_is_described(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    written = counter_columns(tmp_path) | meter_columns(monkeypatch)
+    written = counter_columns(tmp_path) | meter_columns(monkeypatch, tmp_path)
     documented = described("counters")
     by_type = {name for name in documented if name.endswith(".<Type>")}
     by_host = {"outstanding_at.<Host>", "answered_by.<Host>"}

@@ -107,6 +107,7 @@ WITNESSES = {
 ONLY_ON_RAY = {
     "dilation": 2,
     "cores_per_host": 1,
+    "soft_quota_cores": 0.1,
     "transport": "tcp",
     "placement": "strict_spread",
     "host_labels": "zone=a",

@@ -34,13 +34,14 @@ def _has_quotas(possible: None) -> None:
 
 
 def _measure_on_one_core(out: Path, *options: str) -> None:
-    """Measure with a test bed of three hosts, which is all that one core allows on any machine."""
+    """Measure on one core, whose test bed has three hosts on any machine."""
     on_one_core = "taskset", "--cpu-list", str(max(os.sched_getaffinity(0)))
     command = Command(
         *("reproduce", "measured", "--quick", "--address=local", f"--out={out}", *options),
         program=[*on_one_core, *PAXOSCOPE],
     )
     try:
+        command.read_until("Building the test bed")
         announcement = command.read_until("reproduction-measured-quick: ")
         bed = Testbed(int(re.findall(r"198\.18\.(\d+)\.1", announcement)[0]))
         processes = all_processes(bed.network)
@@ -59,7 +60,7 @@ def test_on_its_own_test_bed_the_links_give_the_computed_speedup(tmp_path: Path)
     """The leader of JPaxos sends each request twice, and a host of S-Paxos receives it once."""
     _measure_on_one_core(tmp_path, "--claim=real-leader-network")
     measurement = summarise(tmp_path)
-    assert measurement.hardware.setup is Setup.TEST_BED
+    assert measurement.hardware.has_test_bed
     (ratio,) = ratios_by_hosts(measurement.points, LINKS).values()
     assert ratio.value == pytest.approx(2, rel=0.15)
     (row,) = read_scores(tmp_path)
@@ -75,11 +76,9 @@ def test_a_whole_measurement_has_the_limits_of_each_suite_and_answers_each_claim
     measurement = summarise(tmp_path)
     for name in NAMES:
         runs = store.read_runs(tmp_path / name)
-        assert set(runs["host_cores"] < 1) == {name in suites.WITH_QUOTA}
+        assert set(runs["host_cores"] < 1) == {name in suites.with_quota(measurement.hardware)}
         assert set(runs["link_mbit_s"] > 0) == {name in suites.WITH_SLOW_LINKS}
     assert ratios_by_hosts(measurement.points, REPLICAS)[3].value > 1.5
-    peaks = store.read_runs(tmp_path / REPLICAS)
-    assert set(peaks.groupby("started_at")["protocol"].nunique()) == {2}, "they are duets"
     scores = read_scores(tmp_path)
     assert len(scores) == len(of_real_hosts.CLAIMS)
     assert "not measured" not in {row["verdict"] for row in scores}

@@ -322,6 +322,7 @@ def _run(protocol: str, replicas: int, clients: int, repeat: int, noise: float) 
         **dict.fromkeys(("system_version", "outage", "frequent_error", "undecided"), ""),
         **dict.fromkeys(("host_cores", "link_mbit_s", "failed", "unknown", *DOWNTIMES), np.nan),
         **dict.fromkeys(("own_node", "ray_cores", "throttled_share", "throttled_s"), np.nan),
+        **dict.fromkeys(("lost_quota_share", "cores_kept_awake", "speed_probe_ms"), np.nan),
         **dict.fromkeys(("congested_share", "client_link_share", "disk_busy_share"), np.nan),
         "dissemination_full_share": np.nan,
         **dict.fromkeys(("unrecovered", "skipped_faults"), 0.0),

@@ -3,11 +3,14 @@
 import math
 
 import pandas as pd
+import pytest
 
 from actors.cluster.inventory import Node
-from experiments.reproduction.real_hosts import hardware
+from experiments.errors import InputError
+from experiments.reproduction.real_hosts import hardware, survey
 from experiments.reproduction.real_hosts.hardware import Hardware, Setup
 from experiments.suite.measured_suites import CLIENTS, LINKS, REPLICAS, UNLOADED
+from experiments.testbed import network
 from tests.experiments.reproduction.made_up_points import saturating, table
 
 
@@ -22,10 +25,22 @@ def cluster(count: int = 12, cores: int = 16, **fields: object) -> Hardware:
     return found
 
 
-def bed_on(cores: int, slowness: float = 1.0) -> Hardware:
-    found = hardware.on_test_bed(*machines(1, cores), slowness)
+def laptop(cores: int, slowness: float = 1.0, *, is_root: bool = False) -> Hardware:
+    found = hardware.with_soft_quota(*machines(1, cores), slowness, has_test_bed=is_root)
     assert found is not None
     return found
+
+
+def pretend_machine(
+    monkeypatch: pytest.MonkeyPatch, cores: int, *, is_root: bool, slowness: float = 1.0, **fields
+) -> None:
+    def check(*_: object) -> None:
+        if not is_root:
+            raise InputError("a test bed needs root")
+
+    monkeypatch.setattr(survey, "this_node", lambda: machines(1, cores)[0]._replace(**fields))
+    monkeypatch.setattr(survey, "least_slowness", lambda: slowness)
+    monkeypatch.setattr(network, "check_prerequisites", check)
 
 
 def peaks(client_us: float = 9.0, execution_us: float = 1.0) -> pd.DataFrame:

@@ -8,7 +8,7 @@ import pytest
 from experiments.reproduction.real_hosts import hardware
 from experiments.reproduction.real_hosts.descriptions import describe_hardware
 from experiments.reproduction.real_hosts.hardware import Hardware, Setup
-from tests.experiments.reproduction.real_hosts.made_up import bed_on, cluster, machines
+from tests.experiments.reproduction.real_hosts.made_up import cluster, laptop, machines
 
 RUN = {
     "outcome": "ok",
@@ -40,13 +40,13 @@ def test_own_nodes_are_claimed_only_if_all_valid_runs_had_them(run: dict, is_cla
 
 @pytest.mark.parametrize("claim", ["pinned", "physical"])
 def test_exclusive_cores_are_not_claimed_on_wsl(claim: str) -> None:
-    laptop = hardware.on_nodes(machines(1, 16), Setup.PINNED_CORES)
-    assert claim in described(laptop)
-    assert claim not in described(laptop, os="Linux-6.6.87.2-microsoft-standard-WSL2-x86_64")
+    pinned = hardware.on_nodes(machines(1, 16), Setup.PINNED_CORES)
+    assert claim in described(pinned)
+    assert claim not in described(pinned, os="Linux-6.6.87.2-microsoft-standard-WSL2-x86_64")
 
 
 def test_link_runs_with_more_hosts_are_counted() -> None:
-    bed = bed_on(2, slowness=10)
+    bed = laptop(2, slowness=10, is_root=True)
     assert (bed.hosts_max, bed.hosts_apart_max) == (3, 7)
     assert "7" not in described(bed)
     assert "7" in described(bed, replicas=7)

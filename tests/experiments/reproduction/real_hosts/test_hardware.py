@@ -5,7 +5,7 @@ from hypothesis import strategies as st
 from actors.cluster.inventory import Node
 from experiments.reproduction.real_hosts import hardware
 from experiments.reproduction.real_hosts.hardware import Setup, cores_needed
-from tests.experiments.reproduction.real_hosts.made_up import bed_on, cluster, machines
+from tests.experiments.reproduction.real_hosts.made_up import cluster, laptop, machines
 
 
 @pytest.mark.parametrize(
@@ -82,22 +82,18 @@ def test_an_unknown_link_speed_is_none() -> None:
     assert cluster(link_mbit_s=1000.0).link_mbit_s == 1000
 
 
-@pytest.mark.parametrize(("slowness", "hosts"), [(1, 7), (3, 5), (4, 3), (9, 3)])
+@pytest.mark.parametrize(("slowness", "hosts"), [(1, 11), (2, 9), (2.5, 7), (3, 5), (4, 3), (9, 3)])
 def test_a_slower_machine_fits_fewer_cpu_bound_hosts_but_as_many_link_bound_ones(
     slowness, hosts
 ) -> None:
-    found = bed_on(2, slowness)
+    found = laptop(2, slowness, is_root=True)
     assert (found.hosts_max, found.hosts_apart_max) == (hosts, 7)
     assert hardware.are_too_small(found.host_cores, slowness) == (slowness == 9)
 
 
-def test_a_measurement_resumes_at_another_speed_but_not_on_other_cores() -> None:
-    assert bed_on(2, 1).differences(bed_on(2, 4)) == []
-    assert "cores" in bed_on(8).differences(bed_on(9))
-
-
-@given(st.integers(1, 17), st.floats(0.3, 5))
-def test_the_quotas_of_a_test_bed_leave_room_for_both_protocols(cores: int, slowness) -> None:
-    found = bed_on(cores, slowness)
-    assert 0.1 <= found.host_cores < 1
-    assert found.host_cores * (cores_needed(found.hosts_max) + 2) <= 0.8 * cores + 1e-9
+@given(st.integers(1, 64), st.floats(0.3, 5))
+def test_the_quotas_leave_room_for_the_clients_with_or_without_root(cores: int, slowness) -> None:
+    found, of_root = laptop(cores, slowness), laptop(cores, slowness, is_root=True)
+    assert 0.01 <= found.host_cores < 1
+    assert found.host_cores * cores_needed(found.hosts_max) <= 0.8 * cores + 1e-9
+    assert (found.host_cores, found.hosts_max) == (of_root.host_cores, of_root.hosts_max)

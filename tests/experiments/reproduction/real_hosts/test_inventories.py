@@ -133,5 +133,6 @@ def test_four_small_instances_measure_their_links_but_share_nodes_for_small_requ
     assert not _are_apart(found, 3)
 
 
-def test_a_test_bed_has_only_equal_cores() -> None:
-    assert hardware.on_test_bed(Box("laptop", range(10), unlike=2).node, 1.0).cores == 8
+def test_hosts_with_a_quota_get_only_equal_cores() -> None:
+    node = Box("laptop", range(10), unlike=2).node
+    assert hardware.with_soft_quota(node, 1.0, has_test_bed=False).cores == 8

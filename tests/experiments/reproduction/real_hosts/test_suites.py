@@ -6,10 +6,16 @@ from experiments.reproduction.of_real_hosts import why_not_testable
 from experiments.reproduction.real_hosts import suites
 from experiments.reproduction.real_hosts.hardware import Hardware
 from experiments.suite import expand
-from experiments.suite.measured_suites import LINKS, NAMES, REPLICAS
-from tests.experiments.reproduction.real_hosts.made_up import bed_on, cluster
+from experiments.suite.measured_suites import CLIENTS, CRASHES, LINKS, NAMES, REPLICAS, UNLOADED
+from tests.experiments.reproduction.real_hosts.made_up import cluster, laptop
 
-HARDWARE = [bed_on(1), bed_on(2), cluster(), cluster(link_mbit_s=10_000.0), cluster(1, 8)]
+HARDWARE = [
+    laptop(1),
+    laptop(2, is_root=True),
+    cluster(),
+    cluster(link_mbit_s=10_000.0),
+    cluster(1, 8),
+]
 
 
 @pytest.mark.parametrize("quick", [True, False])
@@ -27,23 +33,44 @@ def test_every_run_is_real_is_repeated_and_fits_the_hardware(
             assert config.replicas <= max(hardware.hosts_max, hardware.hosts_apart_max)
             assert config.cores_per_host == (0 if hardware.has_quota else 1)
     peaks = planned[REPLICAS]
-    assert {config.replicas for config in peaks.points()} == set(hardware.host_counts)
+    skipped = {9} if quick and hardware.has_quota and hardware.hosts_max == 11 else set()
+    assert {config.replicas for config in peaks.points()} == set(hardware.host_counts) - skipped
+
+
+@pytest.mark.parametrize("quick", [True, False])
+@pytest.mark.parametrize(
+    ("is_root", "with_quota", "on_test_bed"),
+    [
+        (False, {REPLICAS, CLIENTS, CRASHES}, set()),
+        (True, {REPLICAS, CLIENTS}, {LINKS, UNLOADED, CRASHES}),
+    ],
+)
+def test_root_adds_a_test_bed_and_leaves_the_cpu_bound_suites_alone(
+    quick: bool, is_root: bool, with_quota: set[str], on_test_bed: set[str]
+) -> None:
+    hardware = laptop(2, is_root=is_root)
+    planned = suites.suites_for(hardware, quick=quick)
+    assert {name for name in planned if "soft_quota_cores" in planned[name].base} == with_quota
+    assert suites.on_test_bed(hardware) == on_test_bed
+    assert planned[REPLICAS] == suites.suites_for(laptop(2), quick=quick)[REPLICAS]
 
 
 def test_the_load_of_a_quick_measurement_on_two_cores_leaves_time_to_start_actors() -> None:
-    planned = suites.suites_for(bed_on(2), quick=True).values()
+    planned = suites.suites_for(laptop(2), quick=True).values()
     runs = [run.config for suite in planned for run in expand(suite)]
-    assert sum(run.load_s / (2 if run.pairing == "duet" else 1) for run in runs) < 8 * 60
+    assert sum(run.load_s for run in runs) < 8 * 60
 
 
 @pytest.mark.parametrize("name", [REPLICAS, LINKS])
 def test_jpaxos_gets_the_clients_of_one_host_of_spaxos(name: str) -> None:
-    points = suites.suites_for(bed_on(2), quick=True)[name].points()
-    clients = {config.protocol: config.clients for config in points}
+    points = suites.suites_for(laptop(2, is_root=True), quick=True)[name].points()
+    clients = {config.protocol: config.clients for config in points if config.replicas == 7}
     assert clients["spaxos"] == 7 * clients["jpaxos"]
 
 
-@pytest.mark.parametrize("hardware", [bed_on(2, 4), bed_on(16), cluster()])
+@pytest.mark.parametrize(
+    "hardware", [laptop(2, 4, is_root=True), laptop(8, is_root=True), cluster()]
+)
 def test_a_quick_measurement_has_the_hosts_of_the_readme(hardware: Hardware) -> None:
     assert suites.suites_for(hardware, quick=True)[LINKS].axes["replicas"] == [3, 7]
 

@@ -7,52 +7,57 @@ from experiments.errors import InputError
 from experiments.reproduction.real_hosts import survey
 from experiments.reproduction.real_hosts.hardware import Setup
 from experiments.runner.on_ray import ray_connection
-from experiments.testbed import cgroups, network
-from tests.experiments.reproduction.real_hosts.made_up import machines
+from tests.experiments.reproduction.real_hosts.made_up import laptop, machines, pretend_machine
 from tests.support.cloud import Cloud, Group
 
 
-def _pretend(monkeypatch: pytest.MonkeyPatch, cores: int, *, is_root: bool) -> None:
-    def check() -> None:
-        if not is_root:
-            raise InputError("a test bed needs root")
-
-    monkeypatch.setattr(survey, "this_node", lambda: machines(1, cores)[0])
-    monkeypatch.setattr(network, "check_prerequisites", check)
-    monkeypatch.setattr(cgroups, "cgroup_root", lambda: cgroups.V1)
-
-
-@pytest.mark.system
+@pytest.mark.parametrize("is_root", [False, True])
 @pytest.mark.parametrize(
-    ("cores", "is_root", "setup"),
-    [(8, False, Setup.PINNED_CORES), (12, True, Setup.PINNED_CORES), (8, True, Setup.TEST_BED)],
+    ("cores", "can_pin", "setup"),
+    [
+        (2, True, Setup.SOFT_QUOTA),
+        (11, True, Setup.SOFT_QUOTA),
+        (12, True, Setup.PINNED_CORES),
+        (12, False, Setup.SOFT_QUOTA),
+    ],
 )
-def test_a_machine_pins_hosts_unless_a_test_bed_can_test_more(
-    monkeypatch: pytest.MonkeyPatch, cores: int, is_root: bool, setup: Setup
+def test_hosts_get_a_soft_quota_unless_seven_can_be_pinned(
+    monkeypatch: pytest.MonkeyPatch, cores: int, can_pin: bool, is_root: bool, setup: Setup
 ) -> None:
-    _pretend(monkeypatch, cores, is_root=is_root)
-    assert survey.find_hardware("local").setup is setup
+    pretend_machine(monkeypatch, cores, is_root=is_root, can_pin=can_pin)
+    found = survey.find_hardware("local")
+    assert found.setup is setup
+    assert found.has_test_bed == (is_root and setup is Setup.SOFT_QUOTA)
 
 
-def test_a_small_machine_without_root_is_told_all_three_ways_in_one_line(
-    monkeypatch: pytest.MonkeyPatch,
+def test_an_option_pins_fewer_hosts_if_three_fit(monkeypatch: pytest.MonkeyPatch) -> None:
+    pretend_machine(monkeypatch, 6, is_root=False)
+    found = survey.find_hardware("local", pin_cores=True)
+    assert (found.setup, found.hosts_max) == (Setup.PINNED_CORES, 3)
+    pretend_machine(monkeypatch, 4, is_root=False)
+    with pytest.raises(InputError, match=r"^--pin-cores.*6 physical cores.*has 4.*$"):
+        survey.find_hardware("local", pin_cores=True)
+
+
+@pytest.mark.parametrize(("cores", "differences"), [(8, []), (9, ["cores"])])
+def test_a_measurement_resumes_at_another_speed_and_as_root_but_not_on_other_cores(
+    monkeypatch: pytest.MonkeyPatch, cores: int, differences: list[str]
 ) -> None:
-    _pretend(monkeypatch, 4, is_root=False)
-    with pytest.raises(InputError, match=r"^.*--address.*6 physical cores.*has 4.*root$"):
-        survey.find_hardware("local")
+    pretend_machine(monkeypatch, cores, is_root=True, slowness=20)
+    earlier = laptop(8)
+    assert earlier.differences(survey.find_hardware("local", earlier)) == differences
 
 
-def test_a_test_bed_without_quotas_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
-    _pretend(monkeypatch, 4, is_root=True)
-    monkeypatch.setattr(cgroups, "cgroup_root", lambda: None)
-    with pytest.raises(InputError, match="cgroups"):
+def test_a_tiny_container_is_refused_in_one_line(monkeypatch: pytest.MonkeyPatch) -> None:
+    pretend_machine(monkeypatch, 4, is_root=False, quota_cores=0.05)
+    with pytest.raises(InputError, match=r"^.*0\.05 cores.*--address.*$"):
         survey.find_hardware("local")
 
 
 def test_a_small_cluster_is_refused_and_not_replaced_by_this_machine(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    _pretend(monkeypatch, 64, is_root=True)
+    pretend_machine(monkeypatch, 64, is_root=True)
     monkeypatch.setattr(survey, "nodes_of_cluster", lambda *_: machines(3, 1))
     with pytest.raises(InputError, match=r"1 \+ 1 \+ 1 cores, on 3 machines"):
         survey.find_hardware("head:6379")

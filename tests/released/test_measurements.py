@@ -1,0 +1,84 @@
+"""Measured reproductions of release 1.1.0 keep their setup, quota, duets and suites.
+
+Both are from two AMD EPYC cores, and like a job's copy they lack the tables. `test-bed` is whole.
+`pinned-cores` has two of its suites, and was told of six cores, so its numbers mean nothing.
+"""
+
+import shutil
+from pathlib import Path
+
+import pytest
+
+from experiments.errors import InputError
+from experiments.reproduction import measure, of_real_hosts
+from experiments.reproduction.measure import MeasurementPlan, plan_measurement
+from experiments.reproduction.real_hosts import survey
+from experiments.reproduction.real_hosts.hardware import Setup
+from experiments.reproduction.real_hosts.stored import hardware_of, runs_by_suite, summarise
+from experiments.storage.reproduction_files import read_scores
+from experiments.suite import expand
+from experiments.suite.measured_suites import CLIENTS, CRASHES, NAMES
+from tests.experiments.reproduction.real_hosts.made_up import pretend_machine
+
+STORED = Path(__file__).with_name("measured-842ce57e")
+CORES = {"test-bed": 2, "pinned-cores": 6}
+
+
+@pytest.fixture
+def resume(monkeypatch: pytest.MonkeyPatch, tmp_path: Path):
+    def plan(name: str, without: str = "", **machine) -> MeasurementPlan:
+        pretend_machine(monkeypatch, **{"cores": CORES[name], "cpu_model": "AMD EPYC"} | machine)
+        folder = shutil.copytree(STORED / name, tmp_path / name, ignore=lambda *_: [without])
+        return plan_measurement([], [], out=folder, quick=True, address="local")
+
+    return plan
+
+
+@pytest.mark.parametrize(("is_root", "slowness"), [(True, 1), (True, 5), (False, 0.3)])
+@pytest.mark.sampled(every=3)
+def test_a_test_bed_folder_has_nothing_to_run_at_any_speed(resume, is_root, slowness) -> None:
+    plan = resume("test-bed", is_root=is_root, slowness=slowness)
+    assert plan.hardware == hardware_of(STORED / "test-bed")
+    assert (plan.missing, plan.needs_test_bed) == ({}, False)
+    for name, runs in runs_by_suite(plan.folder).items():
+        assert {run.run_id for run in expand(plan.suites[name])} == set(runs["run_id"])
+
+
+@pytest.mark.system
+def test_an_unfinished_test_bed_folder_continues_with_duets_under_cgroups(resume) -> None:
+    plan = resume("test-bed", without="real_replicas", is_root=True)
+    configs = [run.config for run in plan.missing["real_replicas"]]
+    assert {(each.pairing, each.soft_quota_cores) for each in configs} == {("duet", 0)}
+    assert (plan.missing_here, plan.test_bed_hosts, plan.elsewhere) == ([], 14, set(NAMES))
+    assert measure._cgroup_cores(plan.hardware) == 0.11
+
+
+@pytest.mark.system
+def test_an_unfinished_test_bed_folder_asks_for_root(resume) -> None:
+    with pytest.raises(InputError, match="root"):
+        resume("test-bed", without="real_crashes", is_root=False)
+
+
+@pytest.mark.parametrize("is_root", [False, True])
+@pytest.mark.sampled(every=2)
+def test_a_pinned_folder_stays_pinned_although_new_ones_would_not_be(resume, is_root) -> None:
+    plan = resume("pinned-cores", is_root=is_root)
+    assert survey.find_hardware("local").setup is Setup.SOFT_QUOTA
+    assert plan.missing.keys() == {CLIENTS, CRASHES}
+    configs = [run.config for runs in plan.missing.values() for run in runs]
+    assert {(each.cores_per_host, each.soft_quota_cores) for each in configs} == {(1, 0)}
+
+
+@pytest.mark.parametrize("name", CORES)
+def test_another_cpu_is_refused(resume, name: str) -> None:
+    with pytest.raises(InputError, match="AMD EPYC"):
+        resume(name, is_root=True, cpu_model="Z80")
+
+
+@pytest.mark.system
+def test_todays_rules_give_the_stored_verdicts() -> None:
+    folder = STORED / "test-bed"
+    measurement = summarise(folder)
+    scores = of_real_hosts.scorecard(measurement.hardware, measurement.points)
+    stored = {row["id"]: row["verdict"] for row in read_scores(folder)}
+    assert {row["id"]: row["verdict"] for row in scores} == stored
