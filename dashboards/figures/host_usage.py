@@ -33,8 +33,10 @@ from dashboards.figures.drawing.layout import AUTOMATIC, Panel, View
 from dashboards.figures.style import theme
 from experiments.analysis import (
     CLIENTS,
+    CoreKind,
     actor_usage_by_run,
     capacities_by_host,
+    cores_by_kind,
     has_real_hosts,
     lead_shares_by_run,
     limits_of,
@@ -62,6 +64,7 @@ _RESOURCES = {
     "network_mbit_s_out": _Resource("Outbound", "Mbit/s", "bytes/request", 1e6 / 8),
 }
 _PERCENT = "% of capacity"
+_QUOTAS = {CoreKind.QUOTA: "cgroup", CoreKind.SOFT_QUOTA: "soft"}
 _OPACITY_BY_ROLE = {"replica": 1.0, "coordinator": 0.6, CLIENTS: 0.3}
 
 _BARS_MAX = 10
@@ -110,7 +113,7 @@ def usage_of_hosts(
         subplots,
         legend=_dot_legend(used) if has_dots else _bar_legend(used),
         notes=load_notes(layout),
-        marks=[_DOTS_MEANING] if has_dots else [],
+        marks=[*([_DOTS_MEANING] if has_dots else []), *_quota_notes(runs, units)],
         panel_height=height_for_bars(subplots),
         barmode="stack",
     )
@@ -135,6 +138,14 @@ def _unit(runs: pd.DataFrame, resource: str, scale: str) -> str:
         return _RESOURCES[resource].cost_unit
     is_modelled = all(resource in limits_of(run) for run in runs_in(runs))
     return _PERCENT if is_modelled and scale == UTILIZATION else _RESOURCES[resource].rate_unit
+
+
+def _quota_notes(runs: pd.DataFrame, units: Mapping[str, str]) -> list[str]:
+    """Return a sentence that says which kind of quota the CPU's capacity is, if any."""
+    kinds = [_QUOTAS[kind] for kind in cores_by_kind(runs) if kind in _QUOTAS]
+    if not kinds or units.get("cpu_cores") != _PERCENT:
+        return []
+    return [f"The CPU's capacity is the host's {' or '.join(kinds)} quota."]
 
 
 def _per_request(used: pd.DataFrame, runs: pd.DataFrame) -> pd.DataFrame:

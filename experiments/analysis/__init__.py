@@ -47,6 +47,7 @@ if TYPE_CHECKING:
     from experiments.analysis.estimates.speedups import best_of, speedup
     from experiments.analysis.last_suite import accepted_p99_ms
     from experiments.analysis.latency_limit import p99_limit_ms, tuning_candidates
+    from experiments.analysis.real_cores import CoreKind, cores_by_kind
     from experiments.analysis.reference_rate import is_at_reference_rate, reference_order
     from experiments.analysis.regions import place_in_regions, region_names
     from experiments.analysis.sweep import Sweep, read_regions, within_bound

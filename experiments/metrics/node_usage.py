@@ -142,10 +142,13 @@ def _usage_by_actor(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
     waits = queues[["send_queue_bytes", "delayed_bytes"]] >= QUEUE_BYTES_MIN
     shares_group = nodes["quota_group"].notna() & nodes["quota_group"].duplicated(keep=False)
     own_quota = (nodes["own_node"] > 0) & ~(nodes["has_clients"] > 0) & ~shares_group | is_soft
+    used_share = used_cores / nodes["quota_cores"]
+    # A window may also include the burst of a soft quota.
+    used_share = used_share.mask(is_soft & (used_share > 1), 1.0)
     return nodes.assign(
         own_quota=own_quota.astype(float),
         # A cgroup that does not count CPU time has used at least its throttled periods.
-        quota_share=np.fmax(used_cores / nodes["quota_cores"], throttled_share),
+        quota_share=np.fmax(used_share, throttled_share),
         throttled_share=throttled_share,
         throttled_s=sums["throttled_s"].where(has_quota),
         lost_quota_share=(sums["quota_lost_s"] / real_s).where(is_soft),

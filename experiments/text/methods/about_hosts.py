@@ -87,7 +87,8 @@ def _backend_clause(runs: pd.DataFrame) -> str:
             return "the protocols ran in a deterministic discrete-event simulator"
         case "null_actor":
             return f"the clients called an actor of {ray} that does nothing"
-    transports = either(runs["transport"].map(_TRANSPORTS))
+    is_tcp = (runs["transport"] == "sockets") & (runs["soft_quota_cores"] > 0)
+    transports = either(runs["transport"].mask(is_tcp, "tcp").map(_TRANSPORTS))
     nodes = counted_values(runs["nodes"], "node")
     return f"the replicas were processes on {nodes} of {ray} and communicated over {transports}"
 

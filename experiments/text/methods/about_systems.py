@@ -21,7 +21,7 @@ from experiments.text.methods.references import cite
 _CORES = {
     CoreKind.QUOTA: "each host had a CPU quota of {}",
     CoreKind.SOFT_QUOTA: "each host had a soft CPU quota of {}, which its processes enforced by "
-    "sleeping; a lightly loaded host ran at full speed",
+    "sleeping, so a lightly loaded host ran at full speed",
     CoreKind.PINNED: "each host was pinned to {}",
     CoreKind.UNPINNED: "each host ran unpinned on a node with {}",
     CoreKind.SHARED: "the hosts and clients competed for {} of one machine",

@@ -14,7 +14,10 @@ from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.runner.sweep import with_bottleneck
 from experiments.schema.bottleneck import Bottleneck
 from experiments.schema.rows import Run
+from experiments.storage import store
+from experiments.suite import Suite
 from experiments.suite.run_config import RunConfig
+from tests.support.command import Command
 from tests.support.on_ray import run_until_valid
 
 pytestmark = pytest.mark.ray
@@ -81,14 +84,14 @@ def test_a_quota_limits_hosts_whose_modelled_links_have_room(live) -> None:
 
 
 LONG_STEP = """
-import dataclasses, time
+import time
 from actors.protocols.registry import PROTOCOLS
 
 SPAXOS = PROTOCOLS.find("spaxos")
 
 def coordinator(host, config, records):
     node = SPAXOS.coordinator(host, config, records)
-    on_timer, due_at = node.on_message, time.monotonic() + 4
+    on_message, due_at = node.on_message, time.monotonic() + 4
 
     def with_long_step(*arguments):
         nonlocal due_at
@@ -96,24 +99,28 @@ def coordinator(host, config, records):
             due_at, until_s = float("inf"), time.thread_time() + 0.15
             while time.thread_time() < until_s:
                 pass
-        on_timer(*arguments)
+        on_message(*arguments)
 
     node.on_message = with_long_step
     return node
 
-PROTOCOL = SPAXOS._replace(coordinator=coordinator)
+PROTOCOL = SPAXOS._replace(name="long_step", coordinator=coordinator)
 """
 
 
 @pytest.mark.long
 @pytest.mark.alone
-def test_a_long_step_of_the_leaders_coordinator_causes_no_election(live, tmp_path: Path) -> None:
+def test_a_long_step_of_the_leaders_coordinator_causes_no_election(tmp_path: Path) -> None:
     """The step takes 3 s of the quota, which is three timeouts."""
-    (path := tmp_path / "long_step.py").write_text(LONG_STEP)
+    (tmp_path / "long_step.py").write_text(LONG_STEP)
     light = {"clients": 30, "arrival_rate_rps": 10, "suspect_timeout_ms": 1000, "duration_s": 8}
-    row, counters = run(live, protocol=str(path), **light)
+    suite = Suite(name="s", base=BUSY | light | {"protocol": "long_step"})
+    (tmp_path / "s.toml").write_text(suite.to_toml())
+    ended = Command("run", "s.toml", "--no-report", "--out=out", folder=tmp_path).ended()
+    assert ended.code == 0, ended
+    counters = store.counters(tmp_path / "out")
     assert counters.query("actor == 'coordinator-0'")["sampled_late_s"].max() > 2
-    assert row["leader_changes"] == 0
+    assert store.read_runs(tmp_path / "out")["leader_changes"].item() == 0
 
 
 @pytest.mark.long
