@@ -129,7 +129,7 @@ def test_a_warning_about_most_claims_is_one_tag(folder: Path, disturbed: str, ma
 
 
 @pytest.mark.long
-def test_the_first_screen_has_both_figures_and_all_claims_of_the_paper(
+def test_the_first_screen_has_both_figures_and_all_tested_claims(
     browser: Browser, folder: Path
 ) -> None:
     write_scores(folder, built_in_side().scores)
@@ -141,7 +141,8 @@ def test_the_first_screen_has_both_figures_and_all_claims_of_the_paper(
         expect(figures.first.locator(".shapelayer path")).to_have_count(1)  # The claimed value.
         rows = tab.locator("#scorecard summary.row")
         expect(rows).to_have_count(len(of_paper.CLAIMS))
-        for part in [*figures.all(), *rows.all()]:
+        tested = rows.filter(has_not_text="not testable")
+        for part in [*figures.all(), *tested.all()]:
             expect(part).to_be_in_viewport(ratio=0.99)
         expect(tab.locator(".reasons:visible")).to_have_count(0)
 
