@@ -90,6 +90,11 @@ def judged_hosts(points: Points, suite: str) -> int:
     return max(hosts for hosts in ratios_by_hosts(points, suite) if hosts <= CLAIMED_TO_GROW_UP_TO)
 
 
+def exceeds_claim(speedup: Estimate) -> bool:
+    """Return whether a speedup's whole interval, as it is printed, is above the claimed one."""
+    return not speedup.may_be_lower and round(speedup.low, 1) > CLAIMED_RATIO
+
+
 def judge_ratio(points: Points, suite: str) -> Finding:
     """Judge whether S-Paxos reaches up to 5 times the peak of JPaxos."""
     ratios = ratios_by_hosts(points, suite)
@@ -101,10 +106,15 @@ def judge_ratio(points: Points, suite: str) -> Finding:
         mark=Mark(f"claimed: {CLAIMED_RATIO} times", "y", CLAIMED_RATIO),
     )
     compared = measured(points, suite, "spaxos"), measured(points, suite, "jpaxos")
+    ours = spelled_out_times(ratios[hosts])
+    reason = f"The ratio of peak throughputs on {hosts} hosts."
+    if exceeds_claim(ratios[hosts]):
+        ours += ", which exceeds the claim"
+        reason += " A ratio above the claimed one counts as reproduced, but does not match it."
     return Finding(
-        ours=spelled_out_times(ratios[hosts]),
+        ours=ours,
         verdict=grade_minimum(ratios[hosts], reproduced_from=4.75, trend_from=2),
-        reason=f"The ratio of peak throughputs on {hosts} hosts.",
+        reason=reason,
         evidence=evidence,
         caveat=why_bounded("replicas", *compared),
     )

@@ -50,7 +50,7 @@ def test_s_paxos_is_judged_by_its_peak_its_ratio_and_its_growth(
 @pytest.mark.parametrize(
     ("limited", "most_rps", "ours", "verdict"),
     [
-        ("spaxos", 378e3, "at least 5.4 times", "reproduced"),
+        ("spaxos", 378e3, "at least 5.4 times, which exceeds the claim", "reproduced"),
         ("spaxos", 301e3, "at least 4.3 times", "undecided"),
         ("spaxos", 77e3, "at least 1.1 times", "undecided"),
         ("jpaxos", 378e3, "at most 5.4 times", "undecided"),

@@ -102,7 +102,7 @@ def test_a_verdict_holds_for_the_whole_interval(ratio: float, share: float, verd
     row = score("real-spaxos-ratio", {REPLICAS: rows})
     assert row["verdict"] == verdict
     low, high = ratio * (1 - share) / (1 + share), ratio * (1 + share) / (1 - share)
-    assert f"{ratio:.1f} times ({low:.1f} to {high:.1f})" == row["ours"]
+    assert row["ours"].startswith(f"{ratio:.1f} times ({low:.1f} to {high:.1f})")
     assert row["evidence"].series[0].intervals == (pytest.approx((low, high)),)
 
 
