@@ -3,17 +3,15 @@
 from collections.abc import Sequence
 from pathlib import Path
 
-from rich.table import Column
 from rich.text import Text
 
 from actors.notation.formatting import counted, format_duration, listed
-from experiments.cli.scorecards import show_reproduction
+from experiments.cli.scorecards import print_peaks, show_reproduction
 from experiments.errors import EXIT_FAILED
 from experiments.reproduction import measure as measuring
 from experiments.reproduction.measure import MeasurementPlan, machine_warnings
 from experiments.reproduction.of_real_hosts import PREFIX, why_not_testable
 from experiments.reproduction.readings import Points
-from experiments.reproduction.real_hosts import peak_table
 from experiments.reproduction.real_hosts.descriptions import describe_hardware, describe_hosts
 from experiments.reproduction.real_hosts.hardware import HOST_COUNTS, Setup, are_too_small
 from experiments.reproduction.real_hosts.stored import runs_by_suite, summarise
@@ -96,15 +94,4 @@ def _print_plan(plan: MeasurementPlan, console: Terminal) -> None:
 
 
 def _print_peaks(points: Points, console: Terminal) -> None:
-    rows = peak_table.peak_rows(points)
-    if not rows:
-        return
-    columns = [
-        Column(heading, justify="right" if heading in peak_table.NUMERIC_HEADINGS else "left")
-        for heading in peak_table.PEAK_HEADINGS
-    ]
-    table = titled_table("Peaks", *columns, padding=(0, 1, 0, 0), pad_edge=False, show_edge=False)
-    for row in rows:
-        table.add_row(*row[: len(columns)])
-    console.print(table)
-    console.print(f"{peak_table.LEGEND}\n")
+    print_peaks(points, console)

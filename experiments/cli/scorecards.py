@@ -1,16 +1,18 @@
 """Prints the tables of `paxoscope calibrate` and `paxoscope reproduce`, and writes their reports.
 
 Calibration and validation tables list each point's measured and modelled peak. A reproduction's
-table has the verdict on each claim.
+table has the verdict on each claim, and its headline follows.
 """
 
 from collections.abc import Sequence
+from itertools import groupby
+from operator import attrgetter
 from pathlib import Path
 
 from rich.table import Column, Table
 from rich.text import Text
 
-from actors.notation.formatting import format_percent, format_significant
+from actors.notation.formatting import format_percent, format_significant, listed
 from experiments.cli import advise
 from experiments.cli.report import write_report
 from experiments.cli.run import conclude
@@ -19,9 +21,12 @@ from experiments.extras.calibration.calibration_file import ADVICE_FOLDER, Calib
 from experiments.model.model_errors import FaultMeasure, Statistic, Validation, ValidationPoint
 from experiments.reproduction.claims import in_groups
 from experiments.reproduction.groups import Group, is_testable, remark_on
+from experiments.reproduction.headline import Headline, read_headline
+from experiments.reproduction.readings import Points
+from experiments.reproduction.real_hosts import peak_table
 from experiments.reproduction.real_hosts.place import place_of_reproduction
 from experiments.reproduction.reproduce import Reproduction
-from experiments.storage.reproduction_files import VERDICT_COLOURS, Score
+from experiments.storage.reproduction_files import VERDICT_COLOURS, Score, read_scores
 from experiments.terminal import Terminal, numbers, titled_table, visible
 
 
@@ -93,7 +98,7 @@ def _faults_table(validation: Validation) -> Table:
 
 
 def show_reproduction(ended: Reproduction, console: Terminal) -> None:
-    """Write the report, and print the verdicts, with the main group of claims last."""
+    """Write the report, and print the verdicts, with the main group and the headline last."""
     groups = list(in_groups(ended.scores).items())
     for group, scores in groups[1:]:
         _print_claims(group, scores, console)
@@ -102,8 +107,45 @@ def show_reproduction(ended: Reproduction, console: Terminal) -> None:
     for group, scores in groups[:1]:
         console.print()
         _print_claims(group, scores, console)
+        _print_headline(read_headline(ended.folder, read_scores(ended.folder)), console)
         place = place_of_reproduction(ended.folder)
-        conclude(console, f"{group.tally(scores)} ({place})", ())
+        console.print(Text(f"{group.tally(scores)} ({place})", "bold"))
+
+
+def print_peaks(points: Points, console: Terminal) -> None:
+    """Print a table of peaks for each request size. The report has more columns."""
+    rows = peak_table.peak_rows(points, has_rate_intervals=False)
+    cells = attrgetter(
+        "hosts", "protocol", "throughput", "speedup", "clients", "median_latency", "bottleneck"
+    )
+    for request_bytes, of_size in groupby(rows, attrgetter("request_bytes")):
+        columns = [
+            numbers(heading)[0] if heading in peak_table.NUMERIC_HEADINGS else Column(heading)
+            for heading in cells(peak_table.HEADINGS)
+        ]
+        title = f"Peaks with {request_bytes}-byte requests"
+        table = titled_table(title, *columns, padding=(0, 1, 0, 0), pad_edge=False, show_edge=False)
+        for row in of_size:
+            table.add_row(*cells(row))
+        console.print(table)
+        console.print()
+    if rows:
+        console.print(f"{peak_table.LEGEND}\n")
+
+
+def _print_headline(headline: Headline, console: Terminal) -> None:
+    warning = ""
+    if headline.warnings:
+        warning = f"This speedup may be biased: {listed(headline.warnings)}. See the report."
+    paragraphs = [
+        Text(headline.finding, "bold"),
+        Text(warning, "yellow"),
+        Text(headline.loads),
+        Text(" ".join(headline.premises)),
+    ]
+    console.print()
+    for paragraph in filter(None, paragraphs):
+        console.print(paragraph, end="\n\n")
 
 
 def _print_claims(group: Group, scores: Sequence[Score], console: Terminal) -> None:

@@ -101,6 +101,11 @@ ByShare = Mapping[float, Mapping[Any, Estimate]]
 """Results by the share of execution, and then by the number of replicas."""
 
 
+def speedups_at_extreme_shares(points: Points, hosts: int) -> list[tuple[float, Estimate]]:
+    """Return the largest and the smallest share, each with its speedup, if they were measured."""
+    return _extremes(_ratios_by_share(points), hosts)
+
+
 def _split_by_share(points: Points, protocol: str) -> dict[Any, pd.DataFrame]:
     """Return the points of a protocol for each share of execution that was measured."""
     rows = measured(points, _SPLIT, protocol)
