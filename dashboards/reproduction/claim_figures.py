@@ -14,6 +14,7 @@ from dashboards.reproduction.claim_evidence import draw_evidence
 from dashboards.reproduction.claim_table import Side
 from experiments.analysis import aggregate_repeats
 from experiments.reproduction.claims import find_claim, in_groups
+from experiments.reproduction.main_result import main_score
 from experiments.reproduction.of_real_hosts import both_speedups
 from experiments.schema import is_valid
 from experiments.storage import RUNS_FILE
@@ -23,6 +24,7 @@ from experiments.text import with_bound
 from experiments.text.numbers import TIMES, times_text
 
 _ROOM_FOR_LABELS = 1.12
+_SPEEDUP_TITLE = "Speedup of S-Paxos vs. hosts, at peak throughput"
 
 
 def draw_speedups(scores: Sequence[Score]) -> go.Figure | None:
@@ -64,14 +66,25 @@ def _tops(series: Series) -> Sequence[float]:
 
 
 def draw_main_claim(side: Side, other: Side | None) -> tuple[str, go.Figure] | None:
-    """Return the title and the figure of the first claim, with a line for each side that has it."""
-    score = next((scores[0] for scores in in_groups(side.scores).values()), None)
+    """Return the title and the figure of the speedup, or else of the first claim.
+
+    It has both measured speedups if there are two, and otherwise a line for each side.
+    """
+    speedups = draw_speedups(side.scores)
+    if speedups is not None:
+        return _SPEEDUP_TITLE, speedups
+    of_speedup = main_score(side.scores)
+    score = of_speedup or next((scores[0] for scores in in_groups(side.scores).values()), None)
     if score is None or not (evidence := score.get("evidence")):
         return None
-    title = f"Claim: {score['claim']}"
+    title = _SPEEDUP_TITLE if of_speedup else f"Claim: {score['claim']}"
     counterpart = other.counterpart(score) if other else None
     if not (other and counterpart and (other_evidence := counterpart.get("evidence"))):
-        return title, draw_evidence(evidence)
+        figure = draw_evidence(evidence)
+        if of_speedup:  # Beside a second line, labels would collide with its error bars.
+            own = evidence.series[0]
+            figure.add_trace(_labels(own).update(x=own.x, cliponaxis=False))
+        return title, figure.update_shapes(layer="below")
     other_name = f"{other.place} ({other.origin})"
     series = (
         replace(evidence.series[0], name=side.place),

@@ -1,8 +1,8 @@
 """Renders the HTML report of a reproduction.
 
 An `Evaluation` lists the figures to reproduce, and each `Figure` names the suites that it is drawn
-from. The report begins with its `Opening`: the main figure and the table of claims. All else is
-folded. The dashboard shows the same opening.
+from. The report begins with its `Opening`: the headline, the main figures and the table of claims.
+All else is folded. The dashboard shows the same opening.
 
 A reproduction is a folder with one result folder per suite, and these files:
 
@@ -29,15 +29,17 @@ from dashboards.report import html
 from dashboards.report.run_table import environment
 from dashboards.reproduction import claim_table, provenance
 from dashboards.reproduction.claim_evidence import draw_evidence
-from dashboards.reproduction.claim_figures import draw_cost, draw_main_claim, draw_speedups
+from dashboards.reproduction.claim_figures import draw_cost, draw_main_claim
 from dashboards.reproduction.claim_table import ClaimTable, Side
 from dashboards.reproduction.claim_warnings import ClaimWarnings
 from experiments.analysis import group_by_rule
 from experiments.analysis.warnings.result_checks import RuleSummary, at_percentile, check_results
+from experiments.reproduction.headline import Headline, read_headline
+from experiments.reproduction.readings import points_of
 from experiments.reproduction.real_hosts import peak_table
 from experiments.reproduction.real_hosts.descriptions import describe_hardware
 from experiments.reproduction.real_hosts.place import MODELLED_PLACES
-from experiments.reproduction.real_hosts.stored import hardware_of, runs_by_suite, summarise
+from experiments.reproduction.real_hosts.stored import hardware_of, runs_by_suite
 from experiments.reproduction.real_hosts.suites import why_left_out
 from experiments.schema import is_valid
 from experiments.storage import RUNS_FILE
@@ -59,8 +61,8 @@ _PROTOCOLS_OF_PAPER = ("multipaxos", "jpaxos", "spaxos")
 
 _AXIS_TITLE = {"title": {"font": {"size": 12}, "standoff": 8}}
 _BESIDE_EACH_OTHER = {
-    "height": 320,
-    "margin": {"l": 8, "r": 16, "t": 28 + theme.TITLE_PIXELS, "b": 8},
+    "height": 300,
+    "margin": {"l": 8, "r": 16, "t": 24 + theme.TITLE_PIXELS, "b": 8},
     "legend": theme.LEGEND_BELOW | {"font": {"size": 12}},
     "xaxis": _AXIS_TITLE,
     "yaxis": _AXIS_TITLE,
@@ -81,8 +83,9 @@ class Opening(NamedTuple):
     """The result of a reproduction, as both the report and the dashboard show it."""
 
     title: str
+    headline: Headline
     tags: list[tuple[str, str]]
-    """Where it ran, the counts of the main table, and general warnings. Each has its colour."""
+    """Where it ran, the main table's counts, and general or headline warnings, with colours."""
     figures: list[MainFigure]
     tables: list[ClaimTable]
     """The first is the main one. The others are folded."""
@@ -160,10 +163,13 @@ def opening(folder: Path, figures: Sequence[Figure], others: Sequence[Side] = ()
         tags.append(("quick: fewer and shorter runs", "gray"))
     if tables:
         tags += tables[0].counts
-    tags += [(rule_name(rule), "yellow") for rule in of_claims.general]
+    headline = read_headline(folder, side.scores)
+    warned = dict.fromkeys([*headline.warnings, *map(rule_name, of_claims.general)])
+    tags += [(name, "yellow") for name in warned]
     hardware = hardware_of(folder)
     return Opening(
         title=evaluation_of(folder).title,
+        headline=headline,
         tags=tags,
         figures=_main_figures(folder, figures, side, other),
         tables=tables,
@@ -186,7 +192,7 @@ def render(folder: Path, figures: Sequence[Figure]) -> str:
         draw_evidence=draw_evidence,
         draw_cost=partial(draw_cost, folder),
         peak_table=peak_table,
-        peaks=peak_table.peak_rows(summarise(folder).points) if first.hardware else [],
+        peaks=_peak_rows(folder, suites),
         figures=[_figure_section(folder, figure) for figure in figures],
         provenance=_provenance(_runs(folder, suites), figures) if suites else None,
         commands=provenance.commands(folder),
@@ -201,6 +207,11 @@ def _suites(figures: Sequence[Figure]) -> list[str]:
 def _runs(folder: Path, suites: Sequence[str]) -> pd.DataFrame:
     """Return the runs of some suites, of any outcome."""
     return pd.concat([runs_of_suite(folder / suite) for suite in suites], ignore_index=True)
+
+
+def _peak_rows(folder: Path, suites: Sequence[str]) -> list[peak_table.PeakRow]:
+    with_peaks = (suite for suite in suites if suite in peak_table.SUITES)
+    return peak_table.peak_rows({suite: points_of(_runs(folder, [suite])) for suite in with_peaks})
 
 
 def _provenance(runs: pd.DataFrame, figures: Sequence[Figure]) -> Mapping[str, Any]:
@@ -266,27 +277,38 @@ def draw(folder: Path, figure: Figure) -> go.Figure | None:
 def _main_figures(
     folder: Path, figures: Sequence[Figure], side: Side, other: Side | None
 ) -> list[MainFigure]:
-    """Return the first figure with valid runs, after both speedups or before the main claim."""
+    """Return the evaluation's main figure and, if there is room beside it, the speedup."""
     main_figures = []
-    speedups = draw_speedups(side.scores)
-    if speedups is not None:
-        title = "Peak throughput of S-Paxos vs. JPaxos"
-        main_figures.append(MainFigure(title, speedups.update_layout(_BESIDE_EACH_OTHER)))
-    for figure in (figure for figure in figures if figure.suites):
-        drawn = attempt(CATALOGUE[figure.plot].plot, partial(draw, folder, figure))
-        if drawn is None:
-            continue
-        main_figures.append(MainFigure(figure.title, drawn, figure))
-        if isinstance(drawn, go.Figure):
-            drawn.update_layout(title=None)
-            if "xaxis2" in drawn.layout:  # Several panels need the whole width.
+    if leading := _leading_figure(folder, figures):
+        main_figures.append(leading)
+        if isinstance(leading.drawn, go.Figure):
+            leading.drawn.update_layout(title=None)
+            if "xaxis2" in leading.drawn.layout:  # Several panels need the whole width.
                 return main_figures
-            drawn.update_layout(_BESIDE_EACH_OTHER)
-        break
-    if speedups is None and (of_claim := draw_main_claim(side, other)):
+            leading.drawn.update_layout(_BESIDE_EACH_OTHER)
+    if of_claim := draw_main_claim(side, other):
         title, drawn = of_claim
         main_figures.append(MainFigure(title, drawn.update_layout(_BESIDE_EACH_OTHER)))
     return main_figures
+
+
+def _leading_figure(folder: Path, figures: Sequence[Figure]) -> MainFigure | None:
+    """Return the evaluation's main figure or, if that has no valid runs, the first that has."""
+    main_id = evaluation_of(folder).main_figure
+    of_runs = (figure for figure in figures if figure.suites)
+    for figure in sorted(of_runs, key=lambda figure: figure.figure_id != main_id):
+        drawn = attempt(CATALOGUE[figure.plot].plot, partial(draw, folder, figure))
+        if drawn is not None:
+            return MainFigure(_title_with_hosts(folder, figure), drawn, figure)
+    return None
+
+
+def _title_with_hosts(folder: Path, figure: Figure) -> str:
+    """Return a figure's title, with the host count of a load curve. Its neighbour varies that."""
+    host_counts = _runs(folder, figure.suites)["replicas"].unique()
+    if figure.plot == "throughput_by_clients" and len(host_counts) == 1:
+        return f"{figure.title} on {host_counts[0]} hosts"
+    return figure.title
 
 
 def _figure_section(folder: Path, figure: Figure) -> Mapping[str, Any]:

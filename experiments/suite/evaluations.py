@@ -73,6 +73,8 @@ class Evaluation(NamedTuple):
     about: str
     """What is compared, in a sentence."""
     figures: tuple[str, ...]
+    main_figure: str
+    """The figure that its report opens with."""
 
     def figures_for(self, *, quick: bool) -> list[str]:
         """Return the ids of the figures that a quick or a full reproduction makes."""
@@ -87,22 +89,25 @@ ON_REAL_HOSTS = "measured"
 
 EVALUATIONS = {
     DEFAULT: Evaluation(
-        "The S-Paxos evaluation, reproduced",
+        "The S-Paxos evaluation, modelled",
         "We test the claims of the S-Paxos paper (SRDS 2012), and the objections to it, on our "
-        "implementation of both protocols.",
+        "implementation of both protocols, with modelled hosts.",
         tuple(name for name in FIGURES if name not in (*_FAMILY_FIGURES, *_MEASURED_FIGURES)),
+        main_figure="throughput_by_clients",
     ),
     ON_REAL_HOSTS: Evaluation(
         "The S-Paxos evaluation, measured",
         "We test the claims of the S-Paxos paper (SRDS 2012) by measuring our implementation of "
         "both protocols. Nothing is modelled, and no cost is assumed.",
         _MEASURED_FIGURES,
+        main_figure="real_throughput",
     ),
     "family": Evaluation(
         "Protocols that offload the leader",
         "We compare relays, shared dissemination, rotating owners and groups on identical hosts, "
         "and test their papers' claims.",
         (*_FAMILY_FIGURES, "messages"),
+        main_figure="designs",
     ),
 }
 

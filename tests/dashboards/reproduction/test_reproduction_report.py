@@ -21,8 +21,10 @@ from experiments.reproduction.real_hosts.stored import built_in_measurement
 from experiments.storage.reproduction_files import Verdict, write_scores
 from experiments.storage.table_files import ResultsError
 from experiments.suite.evaluations import FIGURES
+from tests.experiments.reproduction.made_up_points import by_replicas, score
 from tests.support.pages.report_page import WARNINGS_HEADING, Page
 from tests.support.results.folders import write_suite
+from tests.support.results.measurement import HOSTS, write_measurement
 from tests.support.results.result_set import failed, results_with_faults, runs_of
 
 SCORES = [
@@ -114,6 +116,39 @@ def test_a_measurement_leads_with_both_speedups(folder: Path) -> None:
 
 
 @pytest.mark.system
+def test_a_measurement_without_links_opens_with_the_load_curve_and_the_speedup(
+    tmp_path: Path,
+) -> None:
+    folder = write_measurement(tmp_path)
+    opening = reproduction_report.opening(folder, reproduction_report.available_figures(folder))
+    curve, speedup = opening.figures
+    assert curve.source == FIGURES["real_throughput"]
+    assert list(speedup.drawn.data[0].x) == list(HOSTS)
+
+
+@pytest.mark.system
+def test_the_model_opens_with_the_load_curve_and_the_speedup(folder: Path) -> None:
+    write_scores(folder, [score("spaxos-ratio", by_replicas())])
+    write_suite(folder, "srds12_replicas", runs_of(replicas=(3, 11), clients=(100,), repeats=1))
+    write_suite(folder, "srds12_clients", runs_of(clients=(1, 100), repeats=1))
+    opening = reproduction_report.opening(folder, reproduction_report.available_figures(folder))
+    curve, speedup = opening.figures
+    assert curve.source == FIGURES["throughput_by_clients"]
+    assert speedup.drawn.data[0].y[-1] == pytest.approx(5.4)
+
+
+@pytest.mark.long
+def test_no_toolbar_lies_over_a_figure(browser: Browser, tmp_path: Path) -> None:
+    with browser.new_page() as tab:
+        tab.goto(folder_report.write(write_measurement(tmp_path)).as_uri())
+        tab.evaluate("dispatchEvent(new Event('beforeprint'))")  # Opens all sections.
+        expect(tab.locator("#real_peaks .modebar")).to_be_visible()
+        for figure in tab.locator(".js-plotly-plot:has(.modebar:visible)").all():
+            toolbar = figure.locator(".modebar").bounding_box()
+            assert toolbar["y"] + toolbar["height"] <= figure.bounding_box()["y"]
+
+
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("disturbed", "marked"), [("real_replicas", set()), ("real_links", {"real-leader-network"})]
 )
@@ -129,7 +164,7 @@ def test_a_warning_about_most_claims_is_one_tag(folder: Path, disturbed: str, ma
 
 
 @pytest.mark.long
-def test_the_first_screen_has_both_figures_and_all_tested_claims(
+def test_the_first_screen_has_the_finding_both_figures_and_all_tested_claims(
     browser: Browser, folder: Path
 ) -> None:
     write_scores(folder, built_in_side().scores)
@@ -138,11 +173,11 @@ def test_the_first_screen_has_both_figures_and_all_tested_claims(
         tab.goto(folder_report.write(folder).as_uri())
         figures = tab.locator(".main-figures .main-svg:first-child")
         expect(figures).to_have_count(2)
-        expect(figures.first.locator(".shapelayer path")).to_have_count(1)  # The claimed value.
+        expect(figures.last.locator(".shapelayer path")).to_have_count(1)  # The claimed value.
         rows = tab.locator("#scorecard summary.row")
         expect(rows).to_have_count(len(of_paper.CLAIMS))
         tested = rows.filter(has_not_text="not testable")
-        for part in [*figures.all(), *tested.all()]:
+        for part in [tab.locator(".finding"), *figures.all(), *tested.all()]:
             expect(part).to_be_in_viewport(ratio=0.99)
         expect(tab.locator(".reasons:visible")).to_have_count(0)
 
