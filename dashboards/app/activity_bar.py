@@ -50,7 +50,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
             activity.start(results, task)
         except InputError as error:
             return {"error": str(error)}, 400
-        if task.folder == tasks.REPRODUCTION:
+        if task.folder in tasks.REPRODUCTIONS:
             return {"address": f"/paper?{urlencode({'folder': task.folder})}"}, 200
         return {"address": results_link(task.folder)}, 200
 

@@ -1,6 +1,6 @@
 """The `paxoscope` commands that a button of the dashboard can start, each as a `Task`.
 
-There is one task for each built-in suite, and one for the quick reproduction of the S-Paxos paper.
+There is one task for each built-in suite, and one for each quick reproduction of the S-Paxos paper.
 The name of a task is also its title, and the name of its result folder below the `root`.
 
 The task of any other sweep runs the suite that is stored in its folder. It exists only if the form
@@ -8,7 +8,6 @@ on the page "New sweep" would accept that suite. If the sweep has run as a job, 
 another one.
 """
 
-import json
 import os
 import shlex
 from functools import cache
@@ -24,14 +23,17 @@ from dashboards.app.form.review import ready_to_start, review
 from experiments.errors import InputError
 from experiments.jobs.cluster_state import ClusterState
 from experiments.jobs.job_file import read_jobs
+from experiments.reproduction.real_hosts.stored import HARDWARE_KEY
 from experiments.runner.progress.suite_estimate import expected_total_s
 from experiments.storage import SUITE_FILE, ResultsError, progress_file, read_suite
 from experiments.storage.completeness import is_finished
-from experiments.storage.reproduction_files import OPTIONS_FILE
+from experiments.storage.reproduction_files import OPTIONS_FILE, known_options
 from experiments.suite import Suite, built_in_suites, evaluations, load_suite
 
 DEMO = "intro"
 REPRODUCTION = "reproduction-quick"
+MEASUREMENT = "reproduction-measured-quick"
+REPRODUCTIONS = (MEASUREMENT, REPRODUCTION)
 
 CLUSTER_SUITES = ("leader_cpu", "leader_link")
 """The suites that a dashboard with a cluster offers to run there."""
@@ -39,25 +41,33 @@ CLUSTER_SUITES = ("leader_cpu", "leader_link")
 BOTH_CLUSTER_SUITES = "+".join(CLUSTER_SUITES)
 """The name by which a button starts them. It is no plain name, so no folder has it."""
 
-RESERVED = (REPRODUCTION, "reproduction")
+RESERVED = (*REPRODUCTIONS, "reproduction", "reproduction-measured")
 """The folders of `paxoscope reproduce`, which no sweep may take."""
 
-_QUICK_OPTIONS = {"quick": True, "backend": None}
-"""What `paxoscope reproduce --quick` stores as its options."""
+_OPTIONS = {
+    MEASUREMENT: {"quick": True, "evaluation": evaluations.ON_REAL_HOSTS},
+    REPRODUCTION: {"quick": True, "backend": None},
+}
+"""The options that each reproduction stores, apart from the hardware, which its command checks."""
+
+_MEASUREMENT_S = 600.0
+"""The usual duration. Only the command knows better, once it has surveyed the hardware."""
 
 
 @cache
 def all_tasks() -> dict[str, Task]:
     """Return the tasks by name."""
-    arguments = {name: ("run", name) for name in built_in_suites()}
+    arguments: dict[str, tuple[str, ...]] = {name: ("run", name) for name in built_in_suites()}
     arguments[REPRODUCTION] = ("reproduce", "--quick")
+    arguments[MEASUREMENT] = ("reproduce", evaluations.ON_REAL_HOSTS, "--quick")
     return {name: Task(name, name, words, is_resumable=True) for name, words in arguments.items()}
 
 
 def task_named(name: object, cluster: ClusterState | None = None) -> Task:
     """Return a task by name. Raise InputError otherwise: a request may hold anything."""
     if not isinstance(name, str) or name not in all_tasks():
-        raise InputError(f"only {REPRODUCTION} and the suites of `paxoscope list` can be started")
+        names = ", ".join(REPRODUCTIONS)
+        raise InputError(f"only {names} and the suites of `paxoscope list` can be started")
     return _on_this_machine(all_tasks()[name], cluster)
 
 
@@ -117,8 +127,8 @@ def conflict(task: Task, root: Path) -> str:
     folder = root / task.folder
     has_suite = os.path.isfile(folder / SUITE_FILE)
     has_options = os.path.isfile(folder / OPTIONS_FILE)  # Only a reproduction writes this file.
-    if task.folder == REPRODUCTION:
-        holds_other_results = has_suite or (has_options and not _has_quick_options(folder))
+    if task.folder in REPRODUCTIONS:
+        holds_other_results = has_suite or (has_options and not _has_own_options(folder))
     else:
         holds_other_results = has_options or (has_suite and not _has_built_in_suite(folder))
     if holds_other_results:
@@ -126,11 +136,10 @@ def conflict(task: Task, root: Path) -> str:
     return ""
 
 
-def _has_quick_options(folder: Path) -> bool:
-    try:
-        return bool(json.loads((folder / OPTIONS_FILE).read_bytes()) == _QUICK_OPTIONS)
-    except (OSError, ValueError):
-        return False
+def _has_own_options(folder: Path) -> bool:
+    """Return whether a folder has the options of the reproduction of the same name."""
+    options = {key: value for key, value in known_options(folder).items() if key != HARDWARE_KEY}
+    return options == _OPTIONS[folder.name]
 
 
 def _has_built_in_suite(folder: Path) -> bool:
@@ -169,6 +178,8 @@ def command_line(task: Task, root: Path) -> str:
 
 def expected_s(task: Task) -> float:
     """Return how long a task takes on this machine if none of its runs has finished."""
+    if task.folder == MEASUREMENT:
+        return _MEASUREMENT_S
     if task.folder == REPRODUCTION:
         return _reproduction_s()
     _, name_or_path, *_ = task.arguments

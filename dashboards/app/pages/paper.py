@@ -1,4 +1,4 @@
-"""The page "S-Paxos paper": the main figure of a reproduction, and its tables of claims.
+"""The page "S-Paxos paper": a reproduction's headline, main figures and tables of claims.
 
 A callback draws the figure of a claim when the reader opens its row. Throughout, `name` is the name
 of the reproduction's folder.
@@ -37,6 +37,7 @@ from dashboards.reproduction.claim_figures import draw_cost
 from dashboards.reproduction.claim_table import ClaimTable, Side
 from dashboards.reproduction.reproduction_report import Opening, missing_results_command
 from experiments.reproduction.claims import find_claim
+from experiments.reproduction.groups import is_testable
 from experiments.storage import ResultsError
 from experiments.storage.reproduction_files import SCORECARD, Score, read_scores
 from experiments.suite.evaluations import Figure
@@ -44,16 +45,19 @@ from experiments.text.tags import rule_name
 
 
 def layout(results: ResultIndex, query: str) -> Any:
-    """Return the page for the `folder` in the query of a link, or for the latest reproduction."""
-    names = results.reproductions()
+    """Return the page for the `folder` in the query of a link.
+
+    The default is the latest of the `measurements`, or else the latest reproduction.
+    """
+    names = list(dict.fromkeys([*measurements(results), *results.reproductions()]))
     if not names:
-        text = f"There is no reproduction in {results.root} yet. This takes a few minutes:"
-        return empty_state("Nothing to show yet", text, "paxoscope reproduce --quick")
+        text = f"There is no reproduction of the S-Paxos paper in {results.root}."
+        return html.Div([html.H1("Nothing to show yet"), note(text)])
     requested = parse_qs(query).get("folder", [""])[-1]
     name = requested or names[0]
     if name not in names:
-        latest = link("See the latest reproduction", "/paper")
-        return dmc.Alert(latest, title=f"The reproduction {name} is gone", color="orange")
+        other = link("See another reproduction", "/paper")
+        return dmc.Alert(other, title=f"The reproduction {name} is gone", color="orange")
     label: Any = {"aria-label": "Reproduction"}
     choice = select("paper-folder", "", {folder: folder for folder in names}, name, **label)
     parts = preliminary(results, name)
@@ -62,6 +66,15 @@ def layout(results: ResultIndex, query: str) -> Any:
     except ResultsError as error:
         parts += [choice, error_alert("This reproduction cannot be shown", str(error))]
     return dmc.Stack(parts, gap=14, id="claims")
+
+
+def measurements(results: ResultIndex) -> list[str]:
+    """Return the names of the measured reproductions that have tested a claim, the latest first."""
+    return [
+        side.origin
+        for side in _readable_sides(results)
+        if side.is_measured and any(map(is_testable, side.scores))
+    ]
 
 
 def connect(app: Dash, results: ResultIndex) -> None:
@@ -95,7 +108,10 @@ def _page(results: ResultIndex, name: str, folder_choice: Any) -> Iterator[Any]:
     if opening.outdated:
         yield empty_state("These verdicts are out of date", opening.outdated, command)
     if figures := list(_main_figures(folder, opening)):
-        yield html.Div(figures, className="card main-figures")
+        columns = {"--columns": len(figures)}
+        if opening.headline.loads:
+            figures.append(html.P(opening.headline.loads, className="loads"))
+        yield html.Div(figures, className="card main-figures", style=columns)
     if not opening.tables:
         yield note("No verdicts yet.")
     for table in opening.tables[:1]:
@@ -135,9 +151,9 @@ def _folders(name: str, suites: Sequence[str]) -> tuple[str, ...]:
 
 
 def _header(opening: Opening, controls: Sequence[Any]) -> Any:
-    tags = html.Div(_tags(opening.tags), className="verdicts")
-    title = dmc.Stack([html.H1(opening.title), tags], gap=8)
-    return dmc.Group([title, dmc.Group(controls, gap=6)], justify="space-between", align="start")
+    title = dmc.Group([html.H1(opening.title), dmc.Group(controls, gap=6)], justify="space-between")
+    finding = render_macro("claims.html", "finding", opening.headline, opening.tags)
+    return dmc.Stack([title, TemplateComponents().convert(finding)], gap=6)
 
 
 def _tags(coloured_texts: Sequence[tuple[str, str]]) -> list[Any]:
@@ -181,7 +197,8 @@ def _table(name: str, table: ClaimTable) -> Any:
 
 def _runs_link(name: str, score: Score) -> list[Any]:
     claim = find_claim(score["id"])
-    if not (claim and claim.suites):
+    has_runs = is_testable(score) or score.get("evidence")
+    if not (claim and claim.suites and has_runs):
         return []
     runs_query = RunsState(folders=_folders(name, claim.suites)).to_query()
     return [link("See the runs", f"/runs{runs_query}")]

@@ -1,11 +1,12 @@
 """Chooses what the pages "Results" and "S-Paxos paper" show, given the results that exist so far.
 
 Without any sweep, "Results" offers to start one. The page of the paper needs the verdicts of a
-reproduction. Before that, it shows the state of the command that will produce them or, if there is
-none, offers to start one.
+reproduction. Before that, it shows the state of the command that will produce them. It offers to
+start the measured and the modelled reproduction, until each exists.
 """
 
 import os
+from collections.abc import Sequence
 from typing import Any
 
 import dash_mantine_components as dmc
@@ -16,7 +17,9 @@ from dashboards.app.activity import RunningCommand
 from dashboards.app.pages import command_status, paper, start
 from dashboards.app.pages import results as results_page
 from dashboards.app.result_index import ResultIndex
+from dashboards.reproduction.reproduction_report import evaluation_of
 from experiments.storage.reproduction_files import OPTIONS_FILE
+from experiments.suite.evaluations import DEFAULT, EVALUATIONS
 
 
 def results_layout(results: ResultIndex, query: str) -> Any:
@@ -43,16 +46,25 @@ def paper_layout(results: ResultIndex, query: str) -> Any:
         if is_wanted and folder not in with_verdicts:
             heading = html.H1("Verdicts appear as suites finish")
             return dmc.Stack([heading, command_status.status(results, running, folder)])
-    page = paper.layout(results, query)
-    if not with_verdicts:
-        return dmc.Stack([page, start.reproduction_card(results, running)])
-    return page
+    return dmc.Stack([paper.layout(results, query), _offers(results, running)], gap=14)
+
+
+def _offers(results: ResultIndex, running: Sequence[RunningCommand]) -> Any:
+    """Return a card for each kind of reproduction that has no verdicts yet."""
+    evaluations = {evaluation_of(results.root / name) for name in results.reproductions()}
+    cards = []
+    if not paper.measurements(results):
+        cards.append(start.measurement_card(results, running))
+    if EVALUATIONS[DEFAULT] not in evaluations:
+        cards.append(start.model_card(results, running))
+    columns: Any = {"base": 1, "sm": 2}
+    return dmc.SimpleGrid(cards, cols=columns) if cards else None
 
 
 def _is_reproduction(results: ResultIndex, command: RunningCommand) -> bool:
     """Return whether a command is a reproduction, also if its options are not stored yet."""
     if command.is_ours and not command.is_job:
-        return command.folder == tasks.REPRODUCTION
+        return command.folder in tasks.REPRODUCTIONS
     # If the command runs as a job on a cluster, its file of options arrives only with its results.
     # But its progress tells: only a reproduction runs its suites in subfolders.
     has_suites = command.progress is not None and command.progress.sweep_folder != "."

@@ -53,7 +53,7 @@ def welcome(results: ResultIndex, running: Sequence[RunningCommand]) -> Any:
         "Choose a design",
         "/design",
     )
-    further_cards = [reproduction_card(results, running, variant="default"), design, playground]
+    further_cards = [measurement_card(results, running, variant="default"), design, playground]
     three_columns: Any = {"base": 1, "md": 3}
     parts = [
         html.Div([html.H1("A laboratory for consensus"), note(_ABOUT)]),
@@ -97,7 +97,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
 
 def _task_cards(results: ResultIndex) -> Any:
     running = activity.running_commands(results)
-    cards = [_demo_card(results, running), reproduction_card(results, running)]
+    cards = [_demo_card(results, running), measurement_card(results, running)]
     notices = map(running_notice, activity.blocking(running))
     grid = dmc.SimpleGrid(cards, cols=_COLUMNS)
     return dmc.Stack([*notices, *_cluster_card(results, running), grid])
@@ -134,18 +134,32 @@ def _subjects(*, has_form: bool) -> Iterator[Any]:
         yield html.Details([heading, html.Ul(items)], className="subject")
 
 
-def reproduction_card(
+def measurement_card(
     results: ResultIndex, running: Sequence[RunningCommand], variant: str = "filled"
 ) -> Any:
-    """Return the card that offers the quick reproduction. `variant` styles its button."""
+    """Return the card that offers the quick measured reproduction. `variant` styles its button."""
+    return _task_card(
+        results,
+        running,
+        tasks.MEASUREMENT,
+        title="S-Paxos paper, measured",
+        text="Test the paper's claims on this machine, with Ray actors and nothing modelled. "
+        "Close other programs first.",
+        action="Measure the speedup",
+        variant=variant,
+    )
+
+
+def model_card(results: ResultIndex, running: Sequence[RunningCommand]) -> Any:
+    """Return the card that offers the quick modelled reproduction."""
     return _task_card(
         results,
         running,
         tasks.REPRODUCTION,
-        title="S-Paxos paper",
-        text="Test the S-Paxos paper's claims, taken from published notes and the authors' code.",
-        action="Reproduce the paper",
-        variant=variant,
+        title="S-Paxos paper, modelled",
+        text="Explain the speedup with a model that is fitted to the paper's JPaxos rate.",
+        action="Run the model",
+        variant="default",
     )
 
 
@@ -203,7 +217,7 @@ def _task_card(
     if conflict := tasks.conflict(task, results.root):
         # The task's folder holds other results, so offer neither the button nor the command line.
         return _card(title, text, note(f"{conflict}."))
-    duration = f"It takes about {format_duration(tasks.expected_s(task))}"
+    duration = f"It takes about {format_duration(tasks.expected_s(task)).removesuffix(' 00 s')}"
     if (results.root / task.folder).is_dir():
         duration += ", or less if some runs are stored"
     if name in activity.unfinished_folders(results, running):

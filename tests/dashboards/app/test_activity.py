@@ -27,6 +27,7 @@ from dashboards.app.background import Task
 from dashboards.app.following import Change
 from dashboards.app.pages import command_status
 from dashboards.app.result_index import ResultIndex
+from experiments.reproduction.folder import name_of
 from experiments.runner.progress.time_estimate import still_progress
 from experiments.runner.suite_plan import first_stage
 from experiments.storage import progress_file
@@ -234,6 +235,30 @@ def test_the_reproduction_is_started_only_in_a_folder_with_its_options(tmp_path:
     ):
         (folder / OPTIONS_FILE).write_text(options)
         assert (not tasks.conflict(task, tmp_path)) == fits
+
+
+def test_the_measurement_is_started_only_in_a_folder_with_its_options(tmp_path: Path) -> None:
+    task = tasks.task_named(tasks.MEASUREMENT)
+    folder = tmp_path / task.folder
+    folder.mkdir()
+    for options, fits in (
+        ('{"quick": true, "evaluation": "measured", "hardware": {}}', True),
+        ('{"quick": false, "evaluation": "measured", "hardware": {}}', False),
+        ('{"quick": true, "backend": null}', False),
+    ):
+        (folder / OPTIONS_FILE).write_text(options)
+        assert (not tasks.conflict(task, tmp_path)) == fits
+
+
+def test_the_paper_starts_the_measurement_and_follows_it(
+    client: FlaskClient, results: ResultIndex, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(server_pipe, "PROGRAM", "input()")  # Runs until it is stopped.
+    assert "paxoscope reproduce measured --quick" in page_text(results, "/paper")
+    answer = client.post("/activity/start", json={"name": tasks.MEASUREMENT})
+    assert answer.get_json()["address"] == f"/paper?folder={name_of('measured', quick=True)}"
+    assert results.background.running.arguments == ("reproduce", "measured", "--quick")
+    assert f"{tasks.MEASUREMENT} is running" in page_text(results, "/paper")
 
 
 def test_the_progress_of_a_killed_sweep_neither_delays_a_start_nor_is_shown_for_it(

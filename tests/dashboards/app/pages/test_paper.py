@@ -1,6 +1,7 @@
 """The page with the claims of the paper. Each has a row, which unfolds to its reasons."""
 
 import json
+import os
 import re
 from collections.abc import Iterator
 from itertools import permutations
@@ -12,7 +13,7 @@ import pytest
 from dash import html
 from playwright.sync_api import Browser, expect
 
-from dashboards.app.pages import paper
+from dashboards.app.pages import paper, so_far
 from dashboards.app.result_index import ResultIndex
 from dashboards.reproduction import reproduction_report
 from dashboards.reproduction.claim_table import built_in_side
@@ -25,7 +26,10 @@ from tests.experiments.reproduction.real_hosts.made_up import all_points, cluste
 from tests.support.page_content import drawn_by_code, graphs, texts
 from tests.support.pages.contrast import LOWEST_CONTRAST
 from tests.support.results.folders import SCORES, write_reproduction, write_suite
+from tests.support.results.measurement import write_measurement
 from tests.support.results.result_set import failed, runs_of
+
+MEASURED = {"evaluation": "measured", "hardware": msgspec.to_builtins(cluster())}
 
 
 @pytest.fixture
@@ -83,8 +87,35 @@ def test_a_quick_reproduction_shows_how_to_complete_it(tmp_path: Path) -> None:
     assert f"paxoscope reproduce --quick --backend simulation --out {folder}" in text
 
 
-def test_without_a_reproduction_the_page_shows_how_to_run_one(tmp_path: Path) -> None:
-    assert "paxoscope reproduce --quick" in texts(paper.layout(ResultIndex(tmp_path), ""))
+def test_the_page_offers_each_reproduction_until_it_exists(tmp_path: Path) -> None:
+    def offered() -> list[str]:
+        text = texts(so_far.paper_layout(ResultIndex(tmp_path), ""))
+        return re.findall(r"paxoscope (reproduce (?:measured )?)--quick", text)
+
+    assert offered() == ["reproduce measured ", "reproduce "]
+    _write_scores(tmp_path / "modelled", "spaxos-ratio", by_replicas())
+    assert offered() == ["reproduce measured "]
+    _write_scores(tmp_path / "measured", "real-spaxos-ratio", all_points(), **MEASURED)
+    assert offered() == []
+
+
+def test_a_measurement_is_shown_before_a_later_model_once_it_has_a_verdict(tmp_path: Path) -> None:
+    _write_scores(tmp_path / "measured", "real-spaxos-ratio", all_points(), **MEASURED)
+    os.utime(tmp_path / "measured" / "scorecard.json", (0, 0))
+    _write_scores(tmp_path / "modelled", "spaxos-ratio", by_replicas())
+    assert "Z80" in texts(paper.layout(ResultIndex(tmp_path), ""))
+    write_scores(tmp_path / "measured", [])
+    os.utime(tmp_path / "measured" / "scorecard.json", (0, 0))
+    assert "Z80" not in texts(paper.layout(ResultIndex(tmp_path), ""))
+
+
+def test_the_page_has_the_headline_of_the_report(tmp_path: Path) -> None:
+    folder = write_measurement(tmp_path)
+    headline = reproduction_report.opening(folder, []).headline
+    text = texts(paper.layout(ResultIndex(tmp_path), ""))
+    for part in (headline.finding, headline.loads, *headline.premises):
+        assert part
+        assert part in text
 
 
 def test_a_row_unfolds_to_its_reasons_and_its_figure(reproduced: Site) -> None:
@@ -153,13 +184,13 @@ def _write_scores(folder: Path, claim_id: str, points: Points, **options: object
 def test_a_modelled_reproduction_quotes_the_built_in_measurement(tmp_path: Path) -> None:
     _write_scores(tmp_path / "modelled", "spaxos-ratio", by_replicas())
     text = texts(paper.layout(ResultIndex(tmp_path), ""))
-    assert text.index("simulated") < text.index("5.4 times")
-    assert text.index("5.4 times") < text.index(built_in_side().scores[0]["ours"])
+    ours = score("spaxos-ratio", by_replicas())["ours"]
+    assert text.index("simulated") < text.index(ours)
+    assert text.index(ours) < text.index(built_in_side().scores[0]["ours"])
 
 
 def test_a_measurement_and_a_modelled_reproduction_quote_each_other(tmp_path: Path) -> None:
-    options = {"evaluation": "measured", "hardware": msgspec.to_builtins(cluster())}
-    _write_scores(tmp_path / "measured", "real-spaxos-ratio", all_points(), **options)
+    _write_scores(tmp_path / "measured", "real-spaxos-ratio", all_points(), **MEASURED)
     alone = texts(paper.layout(ResultIndex(tmp_path), ""))
     assert "Z80" in alone
     assert "simulated" not in alone
