@@ -86,6 +86,11 @@ def clock_id() -> str:
     return machine_id() + _read_or_empty(PROCESS / "timens_offsets")
 
 
+def has_floating_cores() -> bool:
+    """Return whether this is a laptop's virtual machine, which may move cores to another kind."""
+    return any(name in platform.release().lower() for name in ("microsoft", "linuxkit"))
+
+
 def cpu_model() -> str:
     """Return the processor's name, or at least its architecture."""
     for line in _read_or_empty("/proc/cpuinfo").splitlines():

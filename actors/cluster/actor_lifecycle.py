@@ -72,6 +72,8 @@ class ActorLifecycle:
         self.placement = PlacementGroups(config, placement)
         self.places: dict[NodeId, Place] = {}
         """Where each actor runs. It is filled in one step, so another thread may copy it."""
+        self.core_conditions: list[CoreConditions] = []
+        """The conditions on each host node whose soft quotas have ended."""
         self._config = config
         self._sweep = placement.sweep
         self._run_id = run_id
@@ -196,11 +198,12 @@ class ActorLifecycle:
             *(self._agents.call(node, NodeAgent.steady_cores) for node in self._nodes_with_quotas())
         )
 
-    async def lift_quotas(self) -> list[CoreConditions]:
-        """Let the hosts run at full speed; return the conditions of each surviving host node."""
-        return await asyncio.gather(
-            *(self._agents.call(node, NodeAgent.lift_quotas) for node in self._nodes_with_quotas())
-        )
+    async def lift_quotas(self) -> None:
+        """Let the hosts run at full speed, and complete `core_conditions`."""
+        await asyncio.gather(*map(self._lift_quotas_on, self._nodes_with_quotas()))
+
+    async def _lift_quotas_on(self, node: str) -> None:
+        self.core_conditions.append(await self._agents.call(node, NodeAgent.lift_quotas))
 
     def _nodes_with_quotas(self) -> set[str]:
         if not self._config.soft_quota_cores:
@@ -237,6 +240,8 @@ class ActorLifecycle:
         self._lost_nodes.add(node)
         for address in self.actors_on_node_of(host):
             del self.group.members[address]
+        if self._config.soft_quota_cores:  # Otherwise its busy loops would count as other programs.
+            await self._lift_quotas_on(node)
         await self._agents.call(node, NodeAgent.kill_node)
         self._agents.forget(node)
         return True

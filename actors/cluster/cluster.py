@@ -53,7 +53,6 @@ from actors.protocols.verdict.safety_check import (
 )
 from actors.runtime.machine import CpuInterval, background_cpu_share, cpu_used
 from actors.runtime.metrics import EnoughRule, EventRow, MetricsTable, RunMetrics, end_of_bin_s
-from actors.runtime.steady_cores import CoreConditions
 from actors.runtime.tracing.raw_trace import RawTrace
 from actors.services.registry import SERVICES
 
@@ -103,9 +102,7 @@ class Cluster:
         self._unanswered: list[NodeId] = []
         """The client actors that still had outstanding requests some time after the load."""
         self._faults_ended_at = -math.inf
-        """When the last fault, slowdown or quota ended. The last replies may take until then."""
-        self._cores: list[CoreConditions] = []
-        """The conditions on each host node, under a soft quota."""
+        """When the last fault or slowdown ended. The last replies may take until then."""
 
     async def __aenter__(self) -> Self:
         async with AsyncExitStack() as clean_up:
@@ -187,9 +184,8 @@ class Cluster:
             work.append(self._inject_faults(injector, load_s, loaded_s))
         await asyncio.gather(*work)
         if self._config.soft_quota_cores:  # The checks that follow are not the protocol's work.
-            self._cores = await self._lifecycle.lift_quotas()
-            self._faults_ended_at = time.monotonic()
-        if self._slow_hosts.speeds:
+            await self._lifecycle.lift_quotas()
+        if self._slow_hosts.speeds or self._config.soft_quota_cores:
             await self._end_slowness(load_s)
         await self._wait_for_last_replies()
         await self._settle()
@@ -204,7 +200,8 @@ class Cluster:
         if self._config.arrival_rate_rps:  # For closed-loop clients, they equal the latencies.
             service_times = {client: results.service_times for client, results in clients}
         cpu_of_actors = [used for _, used in self._measured.values()]
-        cpu_of_run = [*cpu_of_actors, *(cores.loops_cpu for cores in self._cores)]
+        cores = self._lifecycle.core_conditions
+        cpu_of_run = [*cpu_of_actors, *(each.loops_cpu for each in cores)]
         return RunMetrics(
             actor_metrics=[(actor, table) for (actor, _), (table, _) in self._measured.items()],
             latencies={client: results.latencies for client, results in clients},
@@ -215,10 +212,8 @@ class Cluster:
             nodes=self._lifecycle.placement.node_count,
             machines=len({before.machine for before, _ in cpu_of_actors}),
             background_cpu_share=background_cpu_share(cpu_of_run, self._cpu_of_harness()),
-            cores_kept_awake=min(
-                (float(each.were_awake) for each in self._cores), default=math.nan
-            ),
-            speed_probe_ms=max((each.probe_ms for each in self._cores), default=math.nan),
+            cores_kept_awake=min((float(each.were_awake) for each in cores), default=math.nan),
+            speed_probe_ms=max((each.probe_ms for each in cores), default=math.nan),
             operations=[results.operations for results in self._results.values()],
             window_start_s=self._postponed_start_s,
             unsent={client: results.unsent for client, results in clients if results.unsent},

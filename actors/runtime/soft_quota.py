@@ -6,13 +6,15 @@ threads of a host share one time, `free_at`, when all their work so far is paid 
     free_at = max(free_at, now - BURST_S) + used / quota
     sleep until free_at
 
-Invariant: in any interval of length t, a host pays for at most `quota * (t + BURST_S)` of CPU time.
+Invariant: in any interval of length t, a host pays for at most `quota * (t + BURST_S)` of CPU time,
+plus the slice that each thread has reserved. A thread pays after its step, so it may be in debt.
 
 A thread pays for a long step in slices, and reserves each slice only when the previous one is over.
 So the threads of a host take turns, as on a slow core. A snapshot blocks its own event loop for as
 long as it would there, and does not hold up the heartbeats of the host's other actor.
 
-Ray's own threads are not charged. All times are real, even in a run with time dilation.
+Ray's own threads are not charged, nor is the start of a process with its journal replay. All times
+are real, even in a run with time dilation.
 """
 
 import threading

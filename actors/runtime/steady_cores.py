@@ -18,7 +18,13 @@ from typing import NamedTuple
 
 import psutil
 
-from actors.operating_system import allowed_cores, equal_threads, idle_loops
+from actors.operating_system import (
+    allowed_cores,
+    equal_threads,
+    has_floating_cores,
+    idle_loops,
+    pin_thread,
+)
 from actors.runtime.cores import cpu_quota
 from actors.runtime.machine import CpuInterval, CpuUsed, cpu_used
 
@@ -35,6 +41,7 @@ class CoreConditions(NamedTuple):
     """The state of one node's cores during a run."""
 
     were_awake: bool
+    """Whether the hosts' cores were equally fast, and never slept."""
     probe_ms: float
     """The mean CPU time of the fixed loop."""
     loops_cpu: CpuInterval
@@ -52,6 +59,8 @@ class SteadyCores:
             with suppress(OSError):  # The result reports that the cores were not kept awake.
                 loops = idle_loops(equal_threads(), Path(cgroup) if cgroup else None)
                 self._loops = list(map(psutil.Process, self._running.enter_context(loops)))
+        self._running.callback(pin_thread, allowed_cores())
+        pin_thread(equal_threads())  # The probe must time the hosts' kind of core.
         self._cpu_before = self._loops_cpu()
         self._probes_ms = [_probe_ms()]
         self._running.callback(asyncio.create_task(self._keep_probing()).cancel)
@@ -60,7 +69,8 @@ class SteadyCores:
         """End the loops and the probe; return the conditions since the start."""
         with self._running:
             loops_cpu = self._cpu_before, self._loops_cpu()
-        return CoreConditions(bool(self._loops), fmean(self._probes_ms), loops_cpu)
+        were_awake = bool(self._loops) and not has_floating_cores()
+        return CoreConditions(were_awake, fmean(self._probes_ms), loops_cpu)
 
     def _loops_cpu(self) -> CpuUsed:
         return cpu_used()._replace(process_s=sum(sum(each.cpu_times()[:2]) for each in self._loops))

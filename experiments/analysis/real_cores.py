@@ -23,7 +23,7 @@ class CoreKind(Enum):
 
 
 def has_soft_quota(runs: pd.DataFrame) -> "pd.Series[bool]":
-    """Return whether a soft quota limited the hosts of each run. Only then is its loss measured."""
+    """Return whether a soft quota limited each run's hosts. Only they have `lost_quota_share`."""
     return runs["lost_quota_share"].notna()
 
 

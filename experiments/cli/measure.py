@@ -6,7 +6,7 @@ from pathlib import Path
 from rich.text import Text
 
 from actors.notation.formatting import counted, format_duration, listed
-from experiments.cli.scorecards import print_peaks, show_reproduction
+from experiments.cli.scorecards import print_peaks, print_remark, show_reproduction
 from experiments.errors import EXIT_FAILED
 from experiments.reproduction import measure as measuring
 from experiments.reproduction.measure import MeasurementPlan, machine_warnings
@@ -90,7 +90,9 @@ def _print_plan(plan: MeasurementPlan, console: Terminal) -> None:
     reasons = why_not_testable(plan.hardware)
     if reasons:
         console.print(f"These hosts cannot test {listed(PREFIX + name for name in reasons)}.")
-        console.print(f"{' '.join(dict.fromkeys(reasons.values()))}\n")
+        for reason in dict.fromkeys(reasons.values()):
+            print_remark(reason, console)
+        console.print()
 
 
 def _print_peaks(points: Points, console: Terminal) -> None:

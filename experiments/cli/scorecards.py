@@ -166,7 +166,15 @@ def _print_claims(group: Group, scores: Sequence[Score], console: Terminal) -> N
         table.add_row(Text(score["claim"]), Text(score["paper"]), Text(ours), verdict)
     console.print(table)
     for remark, mark in marks.items():
-        console.print(Text(f"{mark} {remark}", "dim"))
+        print_remark(f"{mark} {remark}", console, style="dim")
+
+
+def print_remark(remark: str, console: Terminal, style: str = "") -> None:
+    """Print a remark on a claim. Its second line is a command, which must not be wrapped."""
+    sentences, _, command = remark.partition("\n")
+    console.print(Text(sentences, style))
+    if command:
+        console.print(Text(f"  {command}", style), soft_wrap=True)
 
 
 def _errors_table(title: str, *first_headers: str) -> Table:

@@ -1,7 +1,7 @@
 """Fills the folder of a reproduction: runs the suites that it lacks, and keeps its scorecard."""
 
 import json
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
@@ -72,23 +72,21 @@ def run_and_judge(
     suites: Mapping[str, Suite],
     wanted: Sequence[str],
     judge: Callable[[Points], list[Score]],
-    elsewhere: Collection[str] = (),
     prepare: Callable[[Suite], None] = lambda _: None,
     time_factor: float = 1.0,
 ) -> Reproduction:
     """Run the `wanted` suites into a folder, and judge the claims after each.
 
     Claims also use any other `suites` that earlier commands have finished. A wanted name that is
-    not among `suites` is not run, and neither is one that another process runs `elsewhere`.
-    `prepare` is called before each suite. See `Command` for `time_factor`.
+    not among `suites` is not run. `prepare` is called before each suite. See `Command` for
+    `time_factor`.
     """
     by_path = {folder / suite_name: suite for suite_name, suite in suites.items()}
-    here = set(wanted).difference(elsewhere)
-    to_run = {path: suite for path, suite in by_path.items() if path.name in here}
+    to_run = {path: suite for path, suite in by_path.items() if path.name in wanted}
     points = {
         path.name: points_of(files.runs_of_suite(path))
         for path, suite in by_path.items()
-        if _is_finished(path, suite) or (path.name in elsewhere and (path / RUNS_FILE).is_file())
+        if _is_finished(path, suite)
     }
     _note_command(folder)
     has_succeeded = True

@@ -65,20 +65,18 @@ class MeasurementPlan(NamedTuple):
     """The runs that the folder lacks, for each wanted suite that has any."""
 
     @property
-    def elsewhere(self) -> set[str]:
-        """The suites that this process cannot run, because it is on a test bed or off it."""
-        on_test_bed = suites.on_test_bed(self.hardware)
-        return self.suites.keys() - on_test_bed if is_on_own_test_bed() else on_test_bed
-
-    @property
     def missing_here(self) -> list[str]:
-        """The suites with missing runs that this process can run."""
-        return [name for name in self.missing if name not in self.elsewhere]
+        """The suites with missing runs that this process can run.
+
+        On our own test bed, these are the test bed's suites. Elsewhere, they are all others.
+        """
+        on_test_bed = suites.on_test_bed(self.hardware)
+        return [name for name in self.missing if (name in on_test_bed) == is_on_own_test_bed()]
 
     @property
     def needs_test_bed(self) -> bool:
         """Whether a test bed must be built for some missing runs."""
-        return not is_on_own_test_bed() and not self.elsewhere.isdisjoint(self.missing)
+        return not is_on_own_test_bed() and len(self.missing_here) < len(self.missing)
 
     @property
     def test_bed_hosts(self) -> int:
@@ -121,6 +119,8 @@ def plan_measurement(
     name = name_of(evaluations.ON_REAL_HOSTS, quick=quick)
     folder = out or Path("results") / name
     earlier = hardware_of(folder)
+    if pin_cores and earlier and earlier.setup is not Setup.PINNED_CORES:
+        raise InputError(f"{folder}: was begun without --pin-cores; choose another with --out")
     if earlier and is_on_own_test_bed():
         hardware = earlier
     else:
@@ -141,7 +141,11 @@ def plan_measurement(
             missing[suite.name] = runs
     plan = MeasurementPlan(name, folder, hardware, possible, wanted, missing)
     if plan.needs_test_bed:  # A folder that root has begun may be resumed without root.
-        network.check_prerequisites(Limits(0, _cgroup_cores(hardware)))
+        network.check_prerequisites()
+        if _cgroup_cores(hardware) and cgroups.cgroup_root() is None:
+            raise InputError(
+                f"{folder}: its CPU quotas need writable cgroups; choose another folder with --out"
+            )
     return plan
 
 
@@ -162,15 +166,15 @@ def measure(plan: MeasurementPlan, address: str | None, console: Terminal) -> Re
     """Execute the missing runs that this process can run, and judge the claims."""
     missing = [run for name in plan.missing_here for run in plan.missing[name]]
     total_s = sum(map(plan.expected_s, plan.missing_here))
+    elsewhere = plan.missing.keys() - plan.missing_here
     return run_and_judge(
         plan.name,
         plan.folder,
         console,
         address=address,
         suites=plan.suites,
-        wanted=plan.wanted,
+        wanted=[name for name in plan.wanted if name not in elsewhere],
         judge=partial(of_real_hosts.scorecard, plan.hardware),
-        elsewhere=plan.elsewhere,
         prepare=partial(_set_limits, plan),
         time_factor=total_s / expected_s(missing) if missing else 1.0,
     )

@@ -42,6 +42,8 @@ def scorecard(hardware: Hardware, points: Points) -> list[Score]:
         if (points.keys() | left_out) >= set(claim.suites):
             score = claim.score(points)
             if reason := reasons.get(claim.claim_id.removeprefix(PREFIX)):
+                if score["verdict"] == "not measured":
+                    score["ours"] = "not measured"
                 score |= {"verdict": "not testable", "reason": reason, "caveat": ""}
             scores.append(score)
     return scores

@@ -249,7 +249,7 @@ class Command:
         self._floor.note_runs(placed_runs_of(suite, results))
         self._show(first_stage(suite, results), results.folder)
         with with_hint(partial(_resume_hint, suite, results, self._resume_with, None)):
-            suite = with_survey(suite, self._backends.survey(run), run.config.replicas)
+            suite = with_survey(suite, self._backends.survey(run), run.config)
         results.save_suite(suite)
         return suite
 

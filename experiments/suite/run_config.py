@@ -501,6 +501,8 @@ def _quota_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
         yield key, f"must be 0 with backend = {config.backend}; a soft quota needs backend = ray"
     if config.models_cpu:
         yield key, "must be 0 with a modelled CPU; leave out the profile or its CPU costs"
+    if config.transport == "ray":
+        yield key, "must be 0 with transport = ray, whose threads a soft quota cannot charge"
     if config.soft_quota_cores < QUOTA_CORES_MIN:
         yield key, f"must be 0, or at least {QUOTA_CORES_MIN}"
 

@@ -16,11 +16,11 @@ _USE_TESTBED = (
 )
 _OWN_SOCKETS = "it manages its own sockets; run it on a cluster with that network"
 
-_NOT_MODELLED_LIMITS = ("dilation", "cores_per_host")
+_NOT_MODELLED_LIMITS = ("dilation", "soft_quota_cores", "cores_per_host")
 """The fields of `HostLimits` that are exempt from the rule against modelled limits.
 
-`dilation` has a message of its own. `cores_per_host` pins a host to real cores, which works for a
-external system, too.
+The first two have messages of their own. `cores_per_host` pins a host to real cores, which works
+for an external system, too.
 """
 
 _INSTEAD_OF_FAULT = {"suspect": "pause the leader", "slow": "use cut or limit"}

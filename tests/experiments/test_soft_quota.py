@@ -2,15 +2,23 @@
 
 import pandas as pd
 import pytest
+from msgspec.structs import replace
 
 from experiments.analysis.real_hardware import RealHardware
 from experiments.analysis.warnings.result_checks import check_results
+from experiments.metrics.bottlenecks.detection import limited_by
 from experiments.metrics.bottlenecks.unequal_hosts import utilization_by_host
+from experiments.runner.planning.fairness import survey_of
+from experiments.runner.planning.peak import first_guess
+from experiments.runner.planning.sizing import Sizing
+from experiments.runner.search.peak_settings import TUNED
 from experiments.schema.bottleneck import Bottleneck
 from experiments.schema.validity import is_on_other_hardware
 from experiments.storage import store
+from experiments.suite.run_config import RunConfig
 from experiments.text import tags
 from experiments.text.methods import about_systems
+from tests.experiments.reproduction.real_hosts.made_up import machines
 from tests.support.fake_reproduction import invoke
 from tests.support.node_samples import measured_with
 
@@ -49,6 +57,7 @@ def rules(runs: pd.DataFrame) -> set[str]:
         {"soft_quota_cores": 0.001},
         {"soft_quota_cores": 2},
         {"pairing": "duet"},
+        {"transport": "ray"},
     ],
 )
 def test_a_quota_that_actors_cannot_enforce_is_refused_in_one_line(settings, tmp_path) -> None:
@@ -77,6 +86,7 @@ def test_a_starved_follower_makes_a_saturated_leader_a_bound() -> None:
     assert run["lost_quota_share"] == pytest.approx(0.3)
     assert (run["limited_by"], Bottleneck.of(run).bound) == ("machine", "at least")
     assert "starved-host" in rules(table(run))
+    assert limited_by(run | {"follower_lag_share": 0.2}) == "machine", "it explains the lag"
 
 
 def test_sleeping_cores_get_a_warning() -> None:
@@ -87,10 +97,10 @@ def test_sleeping_cores_get_a_warning() -> None:
 @pytest.mark.parametrize(
     ("other", "probe_ms", "is_marked"),
     [
-        ({"protocol": "jpaxos", "case": "J", "clients": 10}, 1.2, True),
+        ({"protocol": "jpaxos", "case": "J", "clients": 10, "batch_delay_ms": 9.0}, 1.2, True),
         ({"protocol": "jpaxos"}, 1.1, False),
         ({"protocol": "jpaxos", "repeat": 1}, 2.0, False),
-        ({"protocol": "jpaxos", "replicas": 5}, 2.0, False),
+        ({"protocol": "jpaxos", "peak_role": "trial"}, 2.0, False),
     ],
 )
 def test_a_pair_is_marked_if_the_machines_speed_differed(other, probe_ms, is_marked) -> None:
@@ -98,6 +108,27 @@ def test_a_pair_is_marked_if_the_machines_speed_differed(other, probe_ms, is_mar
     runs = table(run, run | other | {"run_id": "other"}, speed_probe_ms=[1.0, probe_ms])
     found = check_results(runs)
     assert (found["rule"] == "changing-speed").sum() == 2 * is_marked
+
+
+def test_only_runs_at_the_same_value_of_an_axis_are_a_pair() -> None:
+    run, _ = measured()
+    runs = [
+        run | {"protocol": name, "clients": n} for n in (10, 20) for name in ("spaxos", "jpaxos")
+    ]
+    found = check_results(table(*runs, run_id=list("abcd"), speed_probe_ms=[1, 1, 2, 3]))
+    assert set(found.loc[found["rule"] == "changing-speed", "run_id"]) == {"c", "d"}
+
+
+def test_a_search_does_not_size_its_load_by_links_that_the_quota_cannot_fill() -> None:
+    point = RunConfig(protocol="spaxos", replicas=7, soft_quota_cores=CORES)
+    linked = replace(point, egress_mbit_s=1000.0, ingress_mbit_s=1000.0, network_delay_ms=0.1)
+    guesses = [first_guess(Sizing(each, TUNED), each).clients for each in (point, linked)]
+    assert guesses[0] == guesses[1]
+
+
+def test_clients_get_the_cores_that_the_quotas_leave() -> None:
+    survey = survey_of(machines(1, 8), hosts=11, quota_cores=0.3)
+    assert (survey.can_pin, survey.client_actors_max) == (False, 4)
 
 
 def test_tags_and_methods_name_the_kind_of_quota() -> None:

@@ -1,7 +1,8 @@
 """Measured reproductions of release 1.1.0 keep their setup, quota, duets and suites.
 
-Both are from two AMD EPYC cores, and like a job's copy they lack the tables. `test-bed` is whole.
-`pinned-cores` has two of its suites, and was told of six cores, so its numbers mean nothing.
+Both are from two AMD EPYC cores. `test-bed` has all suites. `pinned-cores` has two, and was told of
+six cores, so its numbers mean nothing. Like a job's copy, they lack the tables, so each copy can be
+opened only once.
 """
 
 import shutil
@@ -17,7 +18,8 @@ from experiments.reproduction.real_hosts.hardware import Setup
 from experiments.reproduction.real_hosts.stored import hardware_of, runs_by_suite, summarise
 from experiments.storage.reproduction_files import read_scores
 from experiments.suite import expand
-from experiments.suite.measured_suites import CLIENTS, CRASHES, NAMES
+from experiments.suite.measured_suites import CLIENTS, CRASHES
+from experiments.testbed import cgroups
 from tests.experiments.reproduction.real_hosts.made_up import pretend_machine
 
 STORED = Path(__file__).with_name("measured-842ce57e")
@@ -45,18 +47,25 @@ def test_a_test_bed_folder_has_nothing_to_run_at_any_speed(resume, is_root, slow
 
 
 @pytest.mark.system
-def test_an_unfinished_test_bed_folder_continues_with_duets_under_cgroups(resume) -> None:
+def test_an_unfinished_test_bed_folder_continues_with_duets_under_cgroups(
+    resume, monkeypatch
+) -> None:
+    monkeypatch.setattr(cgroups, "cgroup_root", lambda: cgroups.V1)
     plan = resume("test-bed", without="real_replicas", is_root=True)
     configs = [run.config for run in plan.missing["real_replicas"]]
     assert {(each.pairing, each.soft_quota_cores) for each in configs} == {("duet", 0)}
-    assert (plan.missing_here, plan.test_bed_hosts, plan.elsewhere) == ([], 14, set(NAMES))
+    assert (plan.missing_here, plan.needs_test_bed, plan.test_bed_hosts) == ([], True, 14)
     assert measure._cgroup_cores(plan.hardware) == 0.11
 
 
 @pytest.mark.system
-def test_an_unfinished_test_bed_folder_asks_for_root(resume) -> None:
-    with pytest.raises(InputError, match="root"):
-        resume("test-bed", without="real_crashes", is_root=False)
+@pytest.mark.parametrize(("is_root", "needed"), [(False, "root"), (True, "cgroups")])
+def test_an_unfinished_test_bed_folder_never_runs_without_its_quota(
+    resume, monkeypatch: pytest.MonkeyPatch, is_root: bool, needed: str
+) -> None:
+    monkeypatch.setattr(cgroups, "cgroup_root", lambda: None)
+    with pytest.raises(InputError, match=needed):
+        resume("test-bed", without="real_crashes", is_root=is_root)
 
 
 @pytest.mark.parametrize("is_root", [False, True])

@@ -43,6 +43,7 @@ _SIMULATE = FixRecipe(
     "Use the simulator",
     {
         "backend": "simulation",
+        "soft_quota_cores": 0,
         # The simulator needs a nonzero delay.
         "network_delay_ms": Target(lambda runs: runs["network_delay_ms"].map({0: 0.1})),
     },

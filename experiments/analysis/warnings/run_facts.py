@@ -24,7 +24,7 @@ from experiments.metrics.window_latency import PERCENTILES
 from experiments.model.capacity import batch_settings, can_saturate
 from experiments.schema import bottleneck
 from experiments.schema.bottleneck_names import describe_bottleneck, describe_doubt
-from experiments.schema.peak_roles import AT, RATE, as_asked, has_rates
+from experiments.schema.peak_roles import AT, RATE, TRIAL, as_asked, has_rates
 from experiments.schema.points import POINT, varying
 from experiments.schema.rows import Run, is_external, runs_in
 from experiments.schema.suite_order import named_by_suite
@@ -242,20 +242,26 @@ def _facts_of_folder(runs: pd.DataFrame) -> Columns:
     }
 
 
-def _speed_gap_share(runs: pd.DataFrame) -> "pd.Series[float] | float":
-    """Return how much the machine's speed differed between each run and the other protocols' runs.
+def _speed_gap_share(runs: pd.DataFrame) -> "pd.Series[float]":
+    """Return how much the machine's speed differed between each run and its rivals.
 
-    A run is compared with those of the same repeat and settings. A case may set its own clients.
+    *Rivals* are the other protocols' runs in the same repeat of a suite. They agree in each setting
+    that takes the same values for all protocols, so a case or a search may set the others.
     """
-    if runs["speed_probe_ms"].isna().all():
-        return math.nan
-    asked = as_asked(runs)
-    asked = asked.assign(clients=asked["clients"].where(asked["case"] == "", 0))
-    keys = [key for key in POINT if key not in ("protocol", "case", "own_files")]
-    groups = asked.groupby([*varying(asked, keys), "repeat"], dropna=False).ngroup()
-    probes_ms = runs["speed_probe_ms"].groupby(groups)
-    has_rival = runs["protocol"].groupby(groups).transform("nunique") > 1
-    return (probes_ms.transform("max") / probes_ms.transform("min") - 1).where(has_rival)
+    gaps = pd.Series(math.nan, runs.index)
+    probed = runs[runs["speed_probe_ms"].notna() & (runs["peak_role"] != TRIAL)]
+    for _, of_suite in probed.groupby("suite"):
+        by_protocol = of_suite.groupby("protocol")
+        shared = [
+            key
+            for key in varying(of_suite, POINT)
+            if by_protocol[key].agg(frozenset).nunique() == 1
+        ]
+        rivals = of_suite.groupby([*shared, "repeat"], dropna=False)
+        probes_ms = rivals["speed_probe_ms"]
+        gap = probes_ms.transform("max") / probes_ms.transform("min") - 1
+        gaps.update(gap[rivals["protocol"].transform("nunique") > 1])
+    return gaps
 
 
 def _by_percentile(runs: pd.DataFrame) -> pd.DataFrame:

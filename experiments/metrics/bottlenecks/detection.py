@@ -6,6 +6,7 @@ The first of these causes that applies is the bottleneck:
    hosts a saturated link stays the bottleneck: TCP shares it unevenly. Lag is a separate fact.
 2. Open-loop clients got the rate that they offered.
 3. The machine could not give some host its soft quota, even if another host saturated its own.
+   That also explains a lag, so it overrides the first cause.
 4. A host resource was saturated. If small batches wasted it, the bottleneck is their maximum size
    or, if they were not full, the batch delay.
 5. A client actor, the clients' link, or a machine that actors share was saturated.
@@ -98,14 +99,15 @@ def limited_by(run: Run) -> Cause:
         return Cause.UNKNOWN
     config = config_of(run)
     is_saturated = run["busiest_share"] >= _saturated_share(run, config)
-    if is_saturated and _has_left_a_follower(run):
+    is_starved = run.get("lost_quota_share", 0.0) > LOST_QUOTA_SHARE_MAX
+    if is_saturated and not is_starved and _has_left_a_follower(run):
         if not _is_link_bound_on_equal_hosts(run):
             return Cause.LAGGING_FOLLOWER
         if run["follower_lag_share"] > LINK_LAG_SHARE_MAX:
             return busiest_resource(run).cause
     if _got_offered_rate(run, config):
         return Cause.OFFERED_RATE
-    if run.get("lost_quota_share", 0.0) > LOST_QUOTA_SHARE_MAX:
+    if is_starved:
         return Cause.MACHINE
     find_cause = _cause_on_saturated_hosts if is_saturated else _cause_without_saturation
     return find_cause(run, config)

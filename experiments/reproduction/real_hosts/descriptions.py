@@ -30,10 +30,11 @@ def describe_hardware(hardware: Hardware, runs_by_suite: Mapping[str, pd.DataFra
     cores = counted(hardware.cores, "virtual core" if is_on_wsl else "physical core")
     hosts_run = max((runs["replicas"].max() for runs in runs_by_suite.values()), default=0)
     client_actors = counted(hardware.client_actors(hardware.hosts_max), "process", "processes")
+    may_have_slept = any((runs["cores_kept_awake"] == 0).any() for runs in runs_by_suite.values())
     return [
         f"Measured with {describe_hosts(hardware, hosts_run)}, with {cores} in total "
         f"({listed(hardware.cpu_models)}).",
-        _describe_cpu(hardware, is_on_wsl=is_on_wsl),
+        _describe_cpu(hardware, is_on_wsl=is_on_wsl, may_have_slept=may_have_slept),
         *_describe_placement(hardware, runs_by_suite),
         _describe_links(hardware),
         "Clients in one process share one connection per host, and peak runs use "
@@ -42,7 +43,7 @@ def describe_hardware(hardware: Hardware, runs_by_suite: Mapping[str, pd.DataFra
     ]
 
 
-def _describe_cpu(hardware: Hardware, *, is_on_wsl: bool) -> str:
+def _describe_cpu(hardware: Hardware, *, is_on_wsl: bool, may_have_slept: bool) -> str:
     if is_on_wsl and not hardware.has_quota:
         return "Each host runs on a WSL2 virtual core, which Windows may move or share."
     if not hardware.has_quota:
@@ -54,7 +55,7 @@ def _describe_cpu(hardware: Hardware, *, is_on_wsl: bool) -> str:
         sentence += " The runs with large requests, a low load or a crash have no quota."
     elif hardware.setup is Setup.SOFT_QUOTA:
         sentence += " The runs with a low load have no quota."
-    if hardware.keeps_cores_awake:
+    if hardware.keeps_cores_awake and not may_have_slept:
         sentence += " Lowest-priority busy loops keep the cores awake."
     return sentence
 

@@ -170,15 +170,24 @@ def with_soft_quota(machine: Node, slowness: float, *, has_test_bed: bool) -> Ha
         machines=1,
         cores=len(machine.core_ids),
         cpu_models=(machine.cpu_model,),
-        # Busy loops need Linux, and would use up a cgroup quota.
-        keeps_cores_awake=machine.can_pin and machine.cores == len(machine.core_ids),
+        keeps_cores_awake=_can_stay_awake(machine),
     )
 
 
 def moved_to(stored: Hardware, machine: Node) -> Hardware:
     """Return stored hosts with quotas as another machine would run them, whatever its speed."""
-    cores = len(machine.with_equal_cores().core_ids)
-    return msgspec.structs.replace(stored, cores=cores, cpu_models=(machine.cpu_model,))
+    machine = machine.with_equal_cores()
+    return msgspec.structs.replace(
+        stored,
+        cores=len(machine.core_ids),
+        cpu_models=(machine.cpu_model,),
+        keeps_cores_awake=_can_stay_awake(machine),
+    )
+
+
+def _can_stay_awake(machine: Node) -> bool:
+    """Return whether busy loops can run. They need Linux, and would use up a cgroup quota."""
+    return machine.can_pin and machine.cores == len(machine.core_ids)
 
 
 def are_too_small(host_cores: float, slowness: float) -> bool:

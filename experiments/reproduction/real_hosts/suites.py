@@ -114,10 +114,15 @@ def with_quota(hardware: Hardware) -> set[str]:
 
 
 def why_left_out(hardware: Hardware) -> dict[str, str]:
-    """Return the suites that some hardware cannot run, each with the reason as a sentence."""
+    """Return the suites that some hardware cannot run, each with the reason.
+
+    A reason may end with a command, on a line of its own.
+    """
     reasons = {}
     if hardware.setup is Setup.SOFT_QUOTA and not hardware.has_test_bed:
-        reasons[LINKS] = f"Slow links need Linux and root. To test them, run: {LINKS_COMMAND}"
+        reasons[LINKS] = (
+            f"Slow links need Linux, root and iproute2. To test them, run:\n{LINKS_COMMAND}"
+        )
     elif not hardware.hosts_apart_max:
         reasons[LINKS] = (
             "The hosts have no dedicated links. That needs one node per host, and another for the "
@@ -224,6 +229,8 @@ def _by_clients(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
     if hardware.setup is Setup.TEST_BED:
         # On the same nodes, runs reuse their actors, which take long to start under a quota.
         placement["host_labels"] = "node=host-0; node=host-1; node=host-2"
+    # Under the smaller soft quota, JPaxos queues its highest load for half a second.
+    quick_warmup_s = 2 if hardware.setup is Setup.SOFT_QUOTA else 1
     loads = [30, 300, 1000, 3000, 10_000]
     if not quick:
         loads = sorted([*loads, 10, 100, 30_000])
@@ -234,7 +241,7 @@ def _by_clients(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
             **_SMALL_REQUESTS,
             **_WITHOUT_TIMEOUTS,
             **placement,
-            "warmup_s": 1 if quick else 4,
+            "warmup_s": quick_warmup_s if quick else 4,
             "duration_s": 3 if quick else 10,
         },
         "axes": {"protocol": _PROTOCOLS, "clients": loads},

@@ -29,6 +29,8 @@ def find_hardware(
     Raise InputError, which says what is needed, if three hosts and their clients do not fit.
     """
     if cluster := find_cluster(address):
+        if pin_cores:
+            raise InputError("--pin-cores is for one machine; leave it out on a cluster")
         hosts = earlier.hosts_max if earlier else max(HOST_COUNTS)
         return _hardware_of_cluster(nodes_of_cluster(cluster, hosts))
     machine = this_node()

@@ -39,18 +39,21 @@ def slowest_link_mbit_s(nodes: Iterable[Node]) -> float | None:
     return min(known, default=None)
 
 
-def survey_of(nodes: Sequence[Node], hosts: int) -> Survey:
-    """Return what some hosts and their clients can have on the nodes that they will use."""
+def survey_of(nodes: Sequence[Node], hosts: int, quota_cores: float = 0.0) -> Survey:
+    """Return what some hosts and their clients can have on the nodes that they will use.
+
+    Hosts with a soft quota take only that much, and are not pinned.
+    """
     for_hosts = [node for node in nodes if node.takes_hosts]
     if not for_hosts:
         return Survey(can_pin=False, client_actors_max=1)
     hosts_per_node = math.ceil(hosts / len(for_hosts))
     for_clients = [node for node in nodes if node.takes_clients]
-    spare_cores = sum(
-        max(0, node.cores - hosts_per_node * node.takes_hosts) for node in for_clients
-    )
+    host_cores = hosts_per_node * (quota_cores or 1)
+    spare_cores = sum(max(0, node.cores - host_cores * node.takes_hosts) for node in for_clients)
     can_pin = (
-        all(node.can_pin for node in nodes)
+        not quota_cores
+        and all(node.can_pin for node in nodes)
         and all(node.with_equal_cores().cores >= hosts_per_node for node in for_hosts)
         and min(spare_cores, usable_cores(nodes) - hosts) >= 1
     )

@@ -56,7 +56,7 @@ class Sizing:
         """The names of the settings that limit the batches of the point's protocol."""
         self.has_batches = find_protocol(point.protocol).batches_requests
         self.is_system = is_system(point.protocol)
-        self.has_real_hosts = not (
+        self.has_real_hosts = point.soft_quota_cores > 0 or not (
             point.is_modelled or point.backend == "simulation" or self.is_system
         )
         """Whether a protocol runs on hosts whose limits only its trials can show."""

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from actors.cluster.inventory import Node
 from experiments.runner.planning import fairness
 from experiments.suite import RunSpec, Suite, run_of
+from experiments.suite.run_config import RunConfig
 
 
 def run_to_survey(suite: Suite) -> RunSpec | None:
@@ -20,12 +21,15 @@ def run_to_survey(suite: Suite) -> RunSpec | None:
         return None
     live = (point for point in suite.points() if point.backend != "simulation")
     real = [point for point in live if not point.is_modelled]
-    return run_of(suite, max(real, key=lambda point: point.replicas)) if real else None
+    largest = max(
+        real, key=lambda point: (point.replicas, point.soft_quota_cores or 1), default=None
+    )
+    return run_of(suite, largest) if largest else None
 
 
-def with_survey(suite: Suite, nodes: Sequence[Node], hosts: int) -> Suite:
+def with_survey(suite: Suite, nodes: Sequence[Node], largest: RunConfig) -> Suite:
     """Return a suite with its `survey` and, if it `fills_link`, its request size."""
-    survey = suite.survey or fairness.survey_of(nodes, hosts)
+    survey = suite.survey or fairness.survey_of(nodes, largest.replicas, largest.soft_quota_cores)
     if suite.lacks_request_size:
         request_bytes = fairness.large_request_bytes(survey.link_mbit_s)
         suite = replace(suite, base={**suite.base, "request_bytes": request_bytes})

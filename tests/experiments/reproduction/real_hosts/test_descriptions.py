@@ -17,6 +17,7 @@ RUN = {
     "replicas": 3,
     "nodes": 3,
     "clients_apart": 1,
+    "cores_kept_awake": math.nan,
 }
 
 
