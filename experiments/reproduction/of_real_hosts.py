@@ -147,7 +147,7 @@ def _judge_model(points: Points) -> Finding:
         kind="bars",
     )
     by_protocol = [
-        f"{spelled_out(percents[name], '{:+.0f}%'.format)} for {label}"
+        f"{spelled_out(percents[name], '{:+z.0f}%'.format)} for {label}"
         for name, label in COMPARED.items()
     ]
     return Finding(

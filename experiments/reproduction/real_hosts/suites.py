@@ -142,6 +142,9 @@ def _peaks_by_hosts(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
     # Under a quota, a window would hold too few batches of the full size.
     batch_requests = _REQUESTS_PER_SMALL_BATCH // (2 if hardware.has_quota else 1)
     batch_bytes = RunConfig().batch_bytes_max * batch_requests // _REQUESTS_PER_SMALL_BATCH
+    quick_warmup_s = 3 if hardware.has_duets else 2
+    if hardware.setup is Setup.SOFT_QUOTA:
+        quick_warmup_s = 4  # Three latencies of S-Paxos, on the slowest machine that gets 11 hosts.
     return {
         "description": "peak throughput vs. hosts, with small requests",
         "repeats": 3 if quick else REPEATS_FOR_CONFIDENCE,
@@ -160,7 +163,7 @@ def _peaks_by_hosts(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
             "batch_delay_ms": 200,
             "dissemination_batch_delay_ms": 400,
             "ack_delay_ms": 100,
-            "warmup_s": (3 if hardware.has_duets else 2) if quick else 8,
+            "warmup_s": quick_warmup_s if quick else 8,
             "duration_s": (12 if hardware.has_duets else 6) if quick else 12,
         },
         **_peak_points(hardware, _BATCHES_OF_CLIENTS * batch_requests, quick=quick),
