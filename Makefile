@@ -137,7 +137,7 @@ docs: .venv/ready ## The manual as a web site, with a search
 reference: .venv/ready ## Write docs/reference from the declarations in the code
 	$(BIN)/python -m docs.generator
 
-measurement: .venv/ready ## Measure real hosts anew, and store that with the package
+measurement: .venv/ready ## Measure real hosts anew, as root, and store that with the package
 	rm -rf build/measurement
 	$(BIN)/paxoscope reproduce measured --quick --out build/measurement
 	$(BIN)/python -m docs.generator.measurement build/measurement

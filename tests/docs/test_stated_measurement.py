@@ -37,7 +37,7 @@ def test_the_manual_has_its_latency_breakdown() -> None:
 
 @pytest.mark.parametrize("page", ["../README.md", "explanations/findings.md"])
 def test_the_headline_has_its_ratios_for_links_and_for_cpus(page: str) -> None:
-    most_hosts = BUILT_IN.hardware.hosts_max
+    most_hosts = BUILT_IN.hardware.hosts_apart_max  # The most that both suites have.
     ratios = (ratios_by_hosts(BUILT_IN.points, suite)[most_hosts] for suite in (LINKS, REPLICAS))
     stated = re.findall(r"(?:at least )?\d\.\d times", read(page))[:2]
     assert stated == [

@@ -211,3 +211,10 @@ def test_throughput_per_host_is_the_total_divided_by_hosts(
     )
     shares = [rate / hosts for rate, hosts in zip(total.y, total.x, strict=True)]
     assert list(per_host.y) == pytest.approx(shares)
+
+
+def test_measured_peaks_form_one_line_although_each_has_its_own_clients(points) -> None:
+    clients = points["replicas"].where(points["protocol"] == "spaxos", 1) * 1000
+    cases = points["protocol"] + points["replicas"].astype(str)
+    peaks = points.assign(suite="real_replicas", clients=clients, case=cases)
+    assert [list(line.x) for line in lines_of(peaks)[:2]] == [[3, 5, 7]] * 2
