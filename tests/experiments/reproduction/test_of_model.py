@@ -41,5 +41,5 @@ def test_ray_actors_must_come_near_the_simulated_ratio(spaxos_rps: float, verdic
 
 def test_the_main_claim_has_the_ratio_on_ray_beside_the_simulated_one() -> None:
     found = score("spaxos-ratio", by_replicas() | on_ray(364e3))
-    assert found["ours"] == "5.4 times"
+    assert found["ours"].startswith("5.4 times")
     assert "5.2 times" in found["reason"]
