@@ -46,7 +46,7 @@ class NodeLoad(NamedTuple):
     link_share: float = math.nan
     network_mbit_s_out: float = math.nan
     network_mbit_s_in: float = math.nan
-    soft_quota: float = math.nan
+    soft_quota: float = 0.0
     """1 if `host_cores` and `cpu_share` describe one host's soft quota."""
 
 
@@ -81,7 +81,7 @@ def load_by_actor(config: RunConfig, counters: pd.DataFrame) -> dict[str, NodeLo
         has_own_node = (nodes["host"] >= 0) & (nodes["own_node"] > 0)
         is_pinned = has_own_node & ~(nodes["quota_cores"] <= nodes["host_cores"])
         cpu_share = cpu_share.mask(is_pinned, nodes["actor_cores"] / nodes["host_cores"])
-    loads = nodes.assign(cpu_share=cpu_share)
+    loads = nodes.assign(cpu_share=cpu_share, soft_quota=nodes["soft_quota"].fillna(0.0))
     rows = loads[list(NodeLoad._fields)].to_numpy().tolist()
     return dict(zip(nodes.index, map(NodeLoad._make, rows), strict=True))
 
@@ -96,7 +96,7 @@ def live_load(latest: Mapping[str, float], dilation: float) -> NodeLoad:
     out_mbit_s = meter["interface_bytes_out"] * 8e-6 / dilation
     in_mbit_s = meter["interface_bytes_in"] * 8e-6 / dilation
     link_share = quotient(max(out_mbit_s, in_mbit_s), meter["link_mbit_s"])
-    cores, is_soft = meter["host_cores"], meter["soft_quota"]
+    cores, is_soft = meter["host_cores"], latest.get("soft_quota", 0.0)
     return NodeLoad(cores, cpu_share, link_share, out_mbit_s, in_mbit_s, is_soft)
 
 

@@ -356,7 +356,7 @@ def measurements(
         return pd.DataFrame(columns=["run_id", *TABLES[name]])
     table = to_pandas(pa.concat_tables(tables, promote_options="permissive"))
     if name == "placement" and "soft_quota" not in table:  # Releases up to 1.1 lack it.
-        table["soft_quota"] = math.nan
+        table["soft_quota"] = 0.0
     _check_columns(table, ["run_id", *TABLES[name]], folder / name)
     return table
 

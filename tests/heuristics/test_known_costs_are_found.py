@@ -17,6 +17,7 @@ _NOT_MODELLED = (
     "disk",
     "dilation",
     "cores_per_host",
+    "soft_quota_cores",
     "modelled_cores",
     "execution_threads",
 )
