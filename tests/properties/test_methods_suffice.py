@@ -12,7 +12,7 @@ from tests.properties.drawn import Draw, Settings, brief, other_value, row
 from tests.support.facts import numbers
 from tests.support.simulated import point
 
-_NOT_MODELLED = ("profile", "disk", "dilation", "cores_per_host")
+_NOT_MODELLED = ("profile", "disk", "dilation", "cores_per_host", "soft_quota_cores")
 _PROVENANCE = {"commit": "", "paxoscope_version": "0", "ray_version": "0", "system_version": ""}
 
 
