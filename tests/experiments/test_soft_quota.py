@@ -100,6 +100,7 @@ def test_sleeping_cores_get_a_warning() -> None:
         ({"protocol": "jpaxos", "case": "J", "clients": 10, "batch_delay_ms": 9.0}, 1.2, True),
         ({"protocol": "jpaxos"}, 1.1, False),
         ({"protocol": "jpaxos", "repeat": 1}, 2.0, False),
+        ({"protocol": "jpaxos", "arrival_rate_rps": 1000.0}, 2.0, False),
         ({"protocol": "jpaxos", "peak_role": "trial"}, 2.0, False),
     ],
 )

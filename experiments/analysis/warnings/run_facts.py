@@ -245,8 +245,9 @@ def _facts_of_folder(runs: pd.DataFrame) -> Columns:
 def _speed_gap_share(runs: pd.DataFrame) -> "pd.Series[float]":
     """Return how much the machine's speed differed between each run and its rivals.
 
-    *Rivals* are the other protocols' runs in the same repeat of a suite. They agree in each setting
-    that takes the same values for all protocols, so a case or a search may set the others.
+    *Rivals* are the other protocols' runs in the same repeat of a suite. They agree in the offered
+    rate, and in each setting that takes the same values for all protocols. A case or a search may
+    set the others.
     """
     gaps = pd.Series(math.nan, runs.index)
     probed = runs[runs["speed_probe_ms"].notna() & (runs["peak_role"] != TRIAL)]
@@ -257,7 +258,7 @@ def _speed_gap_share(runs: pd.DataFrame) -> "pd.Series[float]":
             for key in varying(of_suite, POINT)
             if by_protocol[key].agg(frozenset).nunique() == 1
         ]
-        rivals = of_suite.groupby([*shared, "repeat"], dropna=False)
+        rivals = of_suite.groupby(list({*shared, "repeat", "arrival_rate_rps"}), dropna=False)
         probes_ms = rivals["speed_probe_ms"]
         gap = probes_ms.transform("max") / probes_ms.transform("min") - 1
         gaps.update(gap[rivals["protocol"].transform("nunique") > 1])
