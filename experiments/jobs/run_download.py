@@ -18,8 +18,10 @@ from experiments.schema.rows import Run, runs_in
 from experiments.schema.tables import HISTORY_FILE, LOG_FILE
 from experiments.schema.validity import OK
 from experiments.storage import store
+from experiments.storage.atomic_files import replace_file
 from experiments.storage.journal import JOURNAL_FILE
 from experiments.storage.placements import superseded_ids
+from experiments.storage.settled import SETTLED_FILE
 from experiments.storage.table_files import digests_of
 from experiments.suite import Suite
 
@@ -69,7 +71,9 @@ def download_runs(
     neither checked nor requested, and all others are added to it.
     """
     seen = set() if seen is None else seen
-    # The job moves rows from the journal to the table. Reading in this order misses none.
+    # The job moves rows from the journal to the table, and settles them last. Reading in this order
+    # misses none.
+    settled = read(SETTLED_FILE)
     journal = read(JOURNAL_FILE) or b""
     table = read(store.RUNS_FILE)
     if table is None:
@@ -107,9 +111,19 @@ def download_runs(
         if not has_newer_suite:  # The job may have replaced the rates of runs that are here.
             rated = at_rates(remote_runs)
             results.mark_former_rates(dict(zip(rated["run_id"], rated["former_rate"], strict=True)))
+            if suite.searches_peaks:
+                _copy_settled(settled, folder)
         seen.update(keys)
         is_reportable = bool(results.outcomes())
         return Download(copied_runs, size_bytes, is_reportable, skipped_runs, has_newer_suite)
+
+
+def _copy_settled(content: bytes | None, folder: Path) -> None:
+    """Give a folder the job's record of settled runs. An earlier release's job has none."""
+    if content is None:
+        (folder / SETTLED_FILE).unlink(missing_ok=True)  # The next reader derives it.
+    else:
+        replace_file(folder / SETTLED_FILE, content)
 
 
 def _is_known_failure(remote: Run, local: Run | None) -> bool:

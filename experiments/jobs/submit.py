@@ -30,6 +30,7 @@ from experiments.runner.sweep import pending_runs
 from experiments.signals import with_hint
 from experiments.storage import environment
 from experiments.storage.progress_file import mark_finished
+from experiments.storage.settled import read_settled, write_settled
 from experiments.storage.store import RUNS_FILE, SUITE_FILE, ResultsWriter, all_runs, encode_suite
 from experiments.storage.table_files import arrow, encode
 from experiments.suite import Suite, expand
@@ -187,6 +188,8 @@ def _build_job_package(package: Path, copy_previous: Callable[[Path], None]) -> 
 def _copy_previous(suite: Suite, results: Path, replaced: Collection[str], previous: Path) -> None:
     """Copy a suite and its run table into the folder `previous`, without the `replaced` runs."""
     (previous / SUITE_FILE).write_bytes(encode_suite(suite))
+    if settled := read_settled(results):
+        write_settled(previous, settled)
     if (results / RUNS_FILE).is_file():
         table = all_runs(results)
         finished = table[~table["run_id"].isin(replaced)]

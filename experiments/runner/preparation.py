@@ -18,6 +18,8 @@ from experiments.analysis.sweep import Sweep
 from experiments.errors import InputError
 from experiments.model.capacity import can_saturate
 from experiments.runner.planning import margins
+from experiments.runner.planning.method import Method
+from experiments.runner.planning.sizing import Sizing
 from experiments.schema.validity import is_valid
 from experiments.storage import store
 from experiments.storage.notes import update_notes
@@ -125,14 +127,18 @@ def _notes(asked: Suite, sweep: PreparedSweep, left_out: Sequence[str]) -> Itera
     if suite.searches_peaks:
         yield from _notes_on_searches(suite)
     current = replace(suite, revision=asked.revision)
-    has_older_search = (
-        suite.searches_peaks and suite.rules.checks_peaks < current.rules.checks_peaks
-    )
-    if has_older_search or (suite != current and list(suite.points()) != list(current.points())):
+    if suite != current and _defaults_of(suite) != _defaults_of(current):
         yield (
             f"{sweep.folder} keeps the defaults of the release that created it; "
             "for the current defaults, choose a new folder with --out"
         )
+
+
+def _defaults_of(suite: Suite) -> tuple[list[RunConfig], bool]:
+    """Return what a suite's revision decides: its points, and whether real hosts are equalized."""
+    points = list(suite.points())
+    has_real_hosts = any(Sizing(point, free=()).has_real_hosts for point in points)
+    return points, has_real_hosts and Method.of(suite).is_fair
 
 
 def _notes_on_searches(suite: Suite) -> Iterator[str]:

@@ -1,8 +1,7 @@
 """Builds the plan of a suite from its stored runs, so that finished runs are not repeated."""
 
 import logging
-import math
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from itertools import product
 
 import pandas as pd
@@ -14,6 +13,7 @@ from experiments.runner.search.equal_load import EqualLoadPlan
 from experiments.runner.search.peak_search import PeakPlan, copy_trials
 from experiments.schema.rows import Run
 from experiments.schema.validity import OK
+from experiments.storage.answers import Answers
 from experiments.storage.placements import misplaced_ids, placed_runs, point_numbers
 from experiments.storage.store import ResultsWriter, StoredRuns
 from experiments.suite import RunSpec, Suite, expand, run_id_of, run_of
@@ -32,10 +32,7 @@ def plan_of(suite: Suite, results: ResultsWriter) -> Plan:
 def first_stage(suite: Suite, stored: StoredRuns) -> Plan:
     """Return the stage with which `plan_of` begins. Its forecast covers the whole suite."""
     if suite.searches_peaks:
-        succeeded = {
-            run_id: row for run_id, row in stored.well_placed_rows().items() if row["outcome"] == OK
-        }
-        searches = searches_of(suite, succeeded)
+        searches = searches_of(suite, stored.answers(retries_trials=True))
         searches.next_stage += first_stage(searches.suite_at_peaks(), stored).forecast()
         return searches
     return _missing_runs(suite, stored)
@@ -56,16 +53,16 @@ def _missing_runs(suite: Suite, stored: StoredRuns, tried: Collection[str] = ())
     return GridPlan(suite, simulated + _largest_first(live) if live else simulated)
 
 
-def searches_of(suite: Suite, rows: Mapping[str, Run]) -> PeakPlan:
-    """Return the peak searches of a suite, continued from the `rows` of finished trials."""
-    return (EqualLoadPlan if suite.load else PeakPlan)(suite, rows)
+def searches_of(suite: Suite, answers: Answers) -> PeakPlan:
+    """Return the peak searches of a suite, continued from the `answers` that its folder has."""
+    return (EqualLoadPlan if suite.load else PeakPlan)(suite, answers)
 
 
 def at_peaks(suite: Suite, results: StoredRuns) -> Suite:
     """Return the suite with the points that its stored trials lead to, if it searches peaks."""
     if not suite.searches_peaks:
         return suite
-    return searches_of(suite, results.well_placed_rows()).suite_at_peaks()
+    return searches_of(suite, results.answers()).suite_at_peaks()
 
 
 def _search_and_measure(suite: Suite, results: ResultsWriter) -> Iterator[Plan]:
@@ -73,13 +70,13 @@ def _search_and_measure(suite: Suite, results: ResultsWriter) -> Iterator[Plan]:
     yield first_stage(suite, results)
     tried: set[str] = set()  # A run that fails is repeated only by the next command.
     while True:
-        searches = searches_of(suite, results.well_placed_rows())
+        searches = searches_of(suite, results.answers())
         found = searches.suite_at_peaks()
         rest = _missing_runs(found, results, tried)
         missing = rest.ready()
         if copy_trials(found, missing, results):
             continue
-        runs = _next_round(found, searches.steps(), missing) if suite.rules.checks_peaks else []
+        runs = _next_round(found, searches.steps(), missing)
         has_new_runs = any(run.run_id not in tried for run in missing)
         tried.update(run.run_id for run in runs or missing)
         later = [Forecast(run, may_grow=True) for run in missing if run.run_id not in tried]
@@ -114,7 +111,7 @@ def placed_runs_of(suite: Suite, stored: StoredRuns) -> pd.DataFrame:
     if max(stored.node_counts().values(), default=0) <= 1:  # Simulations need not read the table.
         return pd.DataFrame()
     placed = placed_runs(stored.table())
-    if placed.empty or suite.searches_peaks or suite.p99_ms_max < math.inf:
+    if placed.empty or suite.searches_peaks or suite.is_tuned:
         return placed
     points = point_numbers(placed)
     is_of_suite = placed["run_id"].isin(stored_ids(expand(suite), stored).values())

@@ -31,7 +31,6 @@ from experiments.runner.progress.monitor import ProgressWriter
 from experiments.runner.progress.progress_display import ProgressDisplay, warn_of_other_version
 from experiments.runner.progress.state import CommandProgress
 from experiments.runner.progress.time_estimate import Pace
-from experiments.runner.search.former_rates import former_rates
 from experiments.runner.search.survey import run_to_survey, with_survey
 from experiments.runner.suite_plan import first_stage, placed_runs_of, plan_of, rows_of, searches_of
 from experiments.runner.sweep import Backend, drive, has_changed_files
@@ -39,6 +38,7 @@ from experiments.schema.rows import Run
 from experiments.schema.validity import OK, is_valid_run
 from experiments.signals import with_hint
 from experiments.storage import progress_file, store
+from experiments.storage.answers import Answers
 from experiments.storage.placements import MISPLACED, misplaced_ids
 from experiments.storage.store import RUNS_FILE, ResultsWriter
 from experiments.suite import RunSpec, Suite, expand
@@ -194,14 +194,15 @@ class Command:
             all_runs = expand(plan.suite)
             rows = rows_of(all_runs, results)
             # If the user's files have changed meanwhile, no stored run matches.
-            lacks_trials = (
-                suite.searches_peaks and searches_of(suite, results.well_placed_rows()).ready()
-            )
+            lacks_trials = suite.searches_peaks and searches_of(suite, results.answers()).ready()
             is_complete = not (lacks_trials or _lacks_runs(plan.suite, all_runs, rows))
             self._is_complete &= is_complete
-            if suite.load and is_complete and rows:
-                run_ids = [row["run_id"] for row in rows.values()]
-                results.mark_former_rates(former_rates(suite, results.table(), run_ids))
+            if suite.searches_peaks and is_complete:
+                run_ids = {row["run_id"] for row in rows.values()}
+                if suite.load:
+                    index = Answers(results.rows().values())
+                    results.mark_former_rates(index.former_rates(suite, run_ids))
+                results.settle(run_ids)
             stored = store.all_runs(folder) if results.outcomes() else results.table()
             return FinishedSuite(plan.suite, folder, stored, rows, is_complete)
 
@@ -243,9 +244,12 @@ class Command:
             self._console.print_progress("Nodes have joined. Repeating the runs that shared nodes.")
 
     def surveyed(self, suite: Suite, results: ResultsWriter) -> Suite:
-        """Survey the nodes if a suite needs that, and store the result in its folder."""
+        """Survey the nodes if a suite's searches need that, and store the result in its folder."""
         if (run := run_to_survey(suite)) is None:
             return suite
+        settled = results.answers().settled
+        if settled.loads and settled.run_ids and not suite.lacks_request_size:
+            return suite  # A release without surveys has finished its searches.
         self._floor.note_runs(placed_runs_of(suite, results))
         self._show(first_stage(suite, results), results.folder)
         with with_hint(partial(_resume_hint, suite, results, self._resume_with, None)):

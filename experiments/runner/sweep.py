@@ -32,7 +32,6 @@ from experiments.model.capacity import capacity
 from experiments.runner.events import Advanced, Ended, Retrying, RunEvent, Started
 from experiments.runner.observer import SweepObserver
 from experiments.runner.plan import GridPlan, Plan
-from experiments.runner.point_windows import PointWindows
 from experiments.runner.suite_plan import first_stage
 from experiments.schema.rows import Run, as_run
 from experiments.schema.validity import OK, is_valid_run
@@ -138,13 +137,13 @@ def drive(
     Results that were stored before an exception stay. Raises OSError if a result cannot be
     written, and ConnectionFailed if the backend is lost.
     """
-    windows = PointWindows(results)
+    answers = results.answers()
 
     def events() -> Iterator[RunEvent]:
         while ready := plan.ready():
             backend, runs = choose_backend(ready)
             ask = partial(plan.ask, {run.config.backend for run in runs})
-            yield from backend.run_all(map(windows.apply, iter(ask, None)))
+            yield from backend.run_all(map(answers.with_windows, iter(ask, None)))
 
     provenance = environment.describe()
     for event in events():
@@ -152,7 +151,7 @@ def drive(
             with signals_deferred():  # Ctrl-C must not lose a result that took minutes.
                 result = _fail_if_files_changed(event.run, event.result)
                 row = _store(plan.suite, event.run, result, provenance, results)
-            windows.add(row)
+            answers.add(row)
             plan.tell(event.run, row)
         for observer in observers:
             match event:

@@ -38,6 +38,7 @@ from experiments.runner.suite_plan import at_peaks, plan_of, rows_of
 from experiments.schema.measures import THROUGHPUT
 from experiments.schema.rows import Point
 from experiments.schema.validity import is_valid_run
+from experiments.storage.answers import Answers
 from experiments.storage.store import ResultsWriter
 from experiments.suite import RunSpec, Suite, repeats
 from experiments.suite.derived import FOLLOWERS
@@ -130,7 +131,7 @@ class TuningPlan(StagedPlan):
             middle = {key: values[len(values) // 2] for key, values in suite.axes.items()}
             sample = RunSpec(f"unchosen-{index}", _point_with(suite, middle), repeat=0)
             if suite.load:
-                of_trial = EqualLoadPlan(_rate_search(suite, middle), {}).forecast()
+                of_trial = EqualLoadPlan(_rate_search(suite, middle), Answers()).forecast()
             else:
                 of_trial = [Forecast(sample, may_be_stored=self._is_resumed)] * suite.repeats
             forecast += trials * of_trial

@@ -14,12 +14,12 @@ from experiments.suite.run_config import PLANNABLE, RunConfig
 # Tables of runs have few rows and many columns of text. Arrow makes access to them slower.
 pd.set_option("mode.string_storage", "python")
 
-_VARYING_IN_REPEATS = ("seed", "dilation", "run_length")
+VARYING_IN_REPEATS = ("seed", "dilation", "run_length")
 """The settings in which repeats may differ. They change the length of a run, not its results."""
 
 POINT = (
     "suite",
-    *(key for key in RunConfig.__struct_fields__ if key not in (*_VARYING_IN_REPEATS, "planned")),
+    *(key for key in RunConfig.__struct_fields__ if key not in (*VARYING_IN_REPEATS, "planned")),
 )
 """The settings that distinguish points; repeats have the same."""
 

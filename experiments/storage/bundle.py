@@ -24,6 +24,7 @@ from experiments.storage.atomic_files import replace_file
 from experiments.storage.journal import JOURNAL_FILE
 from experiments.storage.notes import NOTES_FILE
 from experiments.storage.reproduction_files import COMMANDS, MESSAGES, OPTIONS_FILE, SCORECARD
+from experiments.storage.settled import SETTLED_FILE
 from experiments.storage.store import RUNS_FILE, SUITE_FILE
 from experiments.storage.table_files import read_file
 
@@ -108,11 +109,11 @@ def _suite_files(folder: Path, command: str) -> Files:
     store.read_suite(folder)  # Raises an error if it is damaged.
     tables = store.read_measurement_files(folder)
     presentations.load(folder)  # Raises an error if they are damaged.
-    label_files = folder.glob(presentations.FILE)
+    side_files = folder / presentations.FILE, folder / SETTLED_FILE
     return {
         SUITE_FILE: (folder / SUITE_FILE).read_bytes(),
         RUNS_FILE: read_file(folder / RUNS_FILE, folder),
-        **{path.name: path.read_bytes() for path in label_files if path.is_file()},
+        **{path.name: path.read_bytes() for path in side_files if path.is_file()},
         **{_relative_name(path, folder): content for path, content in tables.items()},
     }
 

@@ -14,8 +14,9 @@ import pandas as pd
 from actors.faults import schedule
 from actors.notation.formatting import listed
 from experiments.metrics.bottlenecks.host_resources import OF_THE_MODEL
-from experiments.schema.peak_roles import found_by_searches, without_lower_loads
+from experiments.schema.peak_roles import without_lower_loads
 from experiments.schema.validity import OTHER_HARDWARE, is_valid
+from experiments.storage.answers import found_by_searches
 from experiments.storage.placements import misplaced_ids, placed_runs, point_numbers
 
 _MEASURED = ["link_mbit_s", "own_node", "host_cores", "host_cpu_id", "cpu_model", "machines"]

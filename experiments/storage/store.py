@@ -3,6 +3,7 @@
     suite.toml                   the suite as last run, overrides included
     protocols.json               labels, colours and papers of a user's protocols, if they have any
     notes.json                   the user's title and note, and the sweep that this one reruns
+    settled.json                 the runs of the last finished search, which stay as they are
     runs.parquet                 one row for each run
     timeline/<run_id>.parquet    requests by client actor and time bin
     latency/<run_id>.parquet     latency histograms by client actor, bin and bucket
@@ -48,18 +49,21 @@ from experiments.metrics.failover import without_rounding_errors
 from experiments.metrics.window_latency import PERCENTILES
 from experiments.schema import suite_order
 from experiments.schema.measures import DIAGNOSTICS, MEASURES
-from experiments.schema.peak_roles import found_by_searches
+from experiments.schema.peak_roles import TRIAL
 from experiments.schema.points import varying
 from experiments.schema.rows import Run, runs_in
 from experiments.schema.suite_membership import is_of_suite
 from experiments.schema.tables import TABLES
-from experiments.schema.validity import is_valid
+from experiments.schema.validity import OK, is_valid
 from experiments.storage import journal, presentations
+from experiments.storage.answers import Answers, found_by_searches
 from experiments.storage.atomic_files import make_folder, replace_file, replace_files
+from experiments.storage.completeness import is_finished
 from experiments.storage.derived_costs import with_derived_costs
 from experiments.storage.journal import JOURNAL_FILE, Journal, Row
 from experiments.storage.other_hardware import invalidate_other_hardware
 from experiments.storage.placements import invalidate_misplaced, misplaced_ids, placed_runs
+from experiments.storage.settled import NOTHING_SETTLED, Settled, read_settled, write_settled
 from experiments.storage.table_files import (
     ResultsError,
     arrow,
@@ -185,7 +189,7 @@ def distinct(table: pd.DataFrame, folder: str | Path | None = None) -> pd.DataFr
     table = invalidate_misplaced(table)
     table = invalidate_other_hardware(table, partial(is_of_last_suite, folder=folder))
     if table["tuned"].any():  # This column names the settings that a search has chosen.
-        table = found_by_searches(table[~(table["former_rate"] > 0)])
+        table = _current_runs(table)
     length_settings = ["run_length", "dilation"]  # Dilation runs the hosts in slow motion.
     first_seed = table["seed"] - table["repeat"]  # The seed grows by one with each repeat.
     lengths_and_seeds = table[length_settings].assign(seed=first_seed).drop_duplicates()
@@ -207,6 +211,22 @@ def distinct(table: pd.DataFrame, folder: str | Path | None = None) -> pd.DataFr
     earlier_duplicates = simulated_ids.index[simulated_ids.duplicated(keep="last")]
     is_duplicate = table.index.isin(earlier_duplicates)
     return table[~(is_superseded | is_duplicate)].reset_index(drop=True)
+
+
+def _current_runs(table: pd.DataFrame) -> pd.DataFrame:
+    """Return the latest answer to each question, unless it is at a former rate."""
+    return found_by_searches(table[~(table["former_rate"] > 0)])
+
+
+def _settled_by_earlier_release(folder: Path, table: pd.DataFrame) -> Settled:
+    """Return the record that a folder without one would have. `table` has all its runs."""
+    if table["tuned"].any() and is_finished(folder):
+        with suppress(ValueError):  # Without a suite that can be read, nothing is known.
+            suite, shown = msgspec.convert(read_suite(folder), Suite), _current_runs(table)
+            if not suite.is_tuned:
+                shown = shown[is_of_suite(shown, suite)]
+            return Settled.of_earlier_release(suite, table, shown)
+    return NOTHING_SETTLED
 
 
 def is_of_last_suite(table: pd.DataFrame, folder: str | Path | None) -> "pd.Series[bool]":
@@ -458,6 +478,8 @@ class StoredRuns:
         self._merged_table = pa.table({"run_id": pa.array([], pa.string())})  # runs.parquet.
         self._journal_rows: dict[str, Row] = {}  # The rows in the journal, by run_id.
         self._has_tables = False
+        self.settled = NOTHING_SETTLED
+        """The folder's record, which may be that of an earlier suite."""
 
     def load(self) -> Self:
         """Read the folder without locking it. Raise ResultsError if it holds something else."""
@@ -481,6 +503,7 @@ class StoredRuns:
         if other_suites := set(table["suite"]) - {self._suite.name}:
             reason = f"holds results of the suite {other_suites.pop()}, not of {self._suite.name}"
             raise ResultsError(f"{self.folder}: {reason}; choose another folder")
+        self.settled = read_settled(self.folder) or _settled_by_earlier_release(self.folder, table)
         # Confidence intervals depend on the precision that the suite asks for. So all rows get
         # the precision of the suite that is run last.
         self._merged_table = arrow(table.assign(precision=self._suite.precision))
@@ -495,11 +518,17 @@ class StoredRuns:
         """Return the row of each run that has one, by run_id."""
         return {run["run_id"]: run for run in runs_in(self.table())}
 
-    def well_placed_rows(self) -> dict[str, Run]:
-        """Return the `rows` without the folder's misplaced runs."""
+    def answers(self, *, retries_trials: bool = False) -> Answers:
+        """Return the index of the runs that are not misplaced.
+
+        With `retries_trials`, it also lacks the failed trials, so that their searches continue.
+        """
         table = self.table()
         misplaced = set() if table.empty else misplaced_ids(placed_runs(table))
-        return {run["run_id"]: run for run in runs_in(table) if run["run_id"] not in misplaced}
+        rows = [row for row in runs_in(table) if row["run_id"] not in misplaced]
+        if retries_trials:
+            rows = [row for row in rows if row["outcome"] == OK or row["peak_role"] != TRIAL]
+        return Answers(rows, self.settled.continued_by(self._suite, rows))
 
     def outcomes(self) -> dict[str, str]:
         """Return the outcome of each run that has one, by run_id."""
@@ -572,12 +601,17 @@ class ResultsWriter(StoredRuns):
                 self._journal.follow(path.read_bytes())  # Its rows will extend this table.
             else:  # The precision has changed, or a killed sweep has left rows in the journal.
                 self._merge(())
+        # A derived record rests on the stored suite, so it must be saved before that is replaced.
+        needs_record = self._suite.searches_peaks or self.settled.run_ids
+        if needs_record and read_settled(self.folder) is None:
+            write_settled(self.folder, self.settled)
         self.save_suite(self._suite)
         for name in TABLES:
             make_folder(self.folder / name)
 
     def save_suite(self, suite: Suite) -> None:
         """Write the suite with its digest, and the labels of its protocols."""
+        self._suite = suite
         replace_file(self.folder / SUITE_FILE, encode_suite(suite))
         presentations.save(self.folder, _protocol_names(suite))
 
@@ -633,6 +667,24 @@ class ResultsWriter(StoredRuns):
             rows = _upsert_rows(self._merged_table, self._journal_rows.values()).to_pylist()
             rows = [row for row in rows if row["run_id"] in changed]
             self._merge([row | {"former_rate": marks[row["run_id"]]} for row in rows])
+
+    def settle(self, suite_run_ids: Collection[str] | None = None) -> None:
+        """Record that all runs of the suite's searches have been tried; see `Settled`.
+
+        Without `suite_run_ids`, all runs that count belong to the suite, as with `paxoscope tune`.
+        """
+        table = self.table()
+        if table.empty or not table["tuned"].any():
+            return
+        if suite_run_ids is None:
+            suite_run_ids = set(_current_runs(table)["run_id"])
+        settled = Settled.of(self._suite, table, suite_run_ids)
+        # Keep the wording of an unchanged suite, which a rerun extends by the reference rate.
+        if loads := self.answers().settled.loads:
+            settled = msgspec.structs.replace(settled, loads=loads)
+        if settled != self.settled:
+            self.settled = settled
+            write_settled(self.folder, settled)
 
     def _keep_if_misplaced(self, successor: Run, paths: Iterable[Path]) -> None:
         """Copy a misplaced run to `REPLACED_FOLDER`, before its successor overwrites it."""

@@ -155,6 +155,11 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         return self.peak or self.load == AUTO
 
     @property
+    def is_tuned(self) -> bool:
+        """Whether it is the suite of `paxoscope tune`, whose axes are choices and not points."""
+        return self.p99_ms_max < math.inf
+
+    @property
     def lacks_request_size(self) -> bool:
         """Whether it `fills_link`, and neither the user nor a survey has sized its requests."""
         is_given = any(self.values_of("request_bytes", case) for case in self.cases or [""])

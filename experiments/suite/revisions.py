@@ -33,10 +33,12 @@ class Revision(NamedTuple):
     """The settings whose default follows from other settings."""
     planned: tuple[str, ...] = ("window", "dissemination_window", "clients")
     """The settings that the planner chooses. Without any, it does not choose run lengths either."""
-    plans_below_peak: bool = True
-    """Whether the loads below a peak get their own windows, instead of the peak's."""
-    checks_peaks: bool = True
-    """Whether a search surveys the nodes, confirms its peaks and corrects its own settings."""
+    equalizes_hosts: bool = True
+    """Whether `load = "auto"` pins real hosts and waits for followers, unless the user decides."""
+    unsearched: tuple[str, ...] = ()
+    """The settings that its peak searches left at their defaults, although today's choose them."""
+    marks_unfinished: bool = True
+    """Whether every release with this revision marked the folder of an interrupted command."""
     tunes_automatic_load: bool = True
     """Whether `tune` keeps a suite's automatic load, instead of using the default clients."""
     awaits_p99: bool = True
@@ -63,16 +65,20 @@ class Revision(NamedTuple):
 
 # Each revision states how it differs from its successor.
 _R7 = Revision(7)
-_R6 = _R7._replace(number=6, checks_peaks=False, tunes_automatic_load=False)
+_R6 = _R7._replace(number=6, equalizes_hosts=False, tunes_automatic_load=False)
 _R5 = _R6._replace(
     number=5,
     lacked=("execution_threads",),
     derived=("crash_model", "client_actors", "network_delay_ms"),
 )
-_R4 = _R5._replace(number=4, planned=("window", "dissemination_window"), plans_below_peak=False)
+_R4 = _R5._replace(number=4, planned=("window", "dissemination_window"))
 _R3 = _R4._replace(number=3, derived=(), awaits_p99=False)
-_R2 = _R3._replace(number=2, planned=())
-_R1 = _R2._replace(number=1, lacked=(*_R2.lacked, "group_leaders"))
+_R2 = _R3._replace(number=2, planned=(), marks_unfinished=False)
+_R1 = _R2._replace(
+    number=1,
+    lacked=(*_R2.lacked, "group_leaders"),
+    unsearched=("batch_delay_ms", "dissemination_batch_delay_ms"),
+)
 _R0 = _R1._replace(number=0, has_random_elections=False)
 REVISIONS = (_R0, _R1, _R2, _R3, _R4, _R5, _R6, _R7)
 
@@ -167,12 +173,11 @@ def upgraded(suite: dict[str, Any]) -> dict[str, Any]:
     settings = repr([suite.get(table) for table in ("base", "axes", "cases")])
     if suite.get("revision") == 3 and not re.search("disk|regions", settings):
         suite = suite | {"revision": 4}
-    has_own_loads = suite.get("peak") or "arrival_rate_rps" in settings
-    if suite.get("revision") == 4 and not has_own_loads:
+    if suite.get("revision") == 4 and "arrival_rate_rps" not in settings:
         suite = suite | {"revision": 5}
     if suite.get("revision") == 5 and not re.search("batch_|cores", settings):
         suite = suite | {"revision": 6}
-    if suite.get("revision") == 6 and not (suite.get("peak") or suite.get("load")):
+    if suite.get("revision") == 6 and not suite.get("load"):
         suite = suite | {"revision": 7}
     return suite
 

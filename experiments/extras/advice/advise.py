@@ -60,6 +60,7 @@ def advise(
     ):
         rounds = _AdvicePlan(replace(computed, designs=designs), peaks, results, on_change)
         runner.drive(rounds, results)
+        results.settle()
     return rounds.advice
 
 

@@ -8,8 +8,6 @@ from experiments.suite.definition import Suite, Survey
 class Method(NamedTuple):
     """How a suite searches. The defaults are those of `peak = true` today, before a survey."""
 
-    checks_peaks: bool = True
-    """As in `Revision`."""
     is_fair: bool = False
     """Whether unmodelled hosts get the `fair_settings`, as far as the user leaves them open."""
     survey: Survey | None = None
@@ -17,8 +15,7 @@ class Method(NamedTuple):
     @classmethod
     def of(cls, suite: Suite) -> Self:
         """Return the method of a suite."""
-        checks_peaks = suite.rules.checks_peaks
-        return cls(checks_peaks, checks_peaks and bool(suite.load), suite.survey)
+        return cls(suite.rules.equalizes_hosts and bool(suite.load), suite.survey)
 
 
 DEFAULT_METHOD = Method()

@@ -35,7 +35,6 @@ from experiments.suite.run_config import (
     ENVELOPE_BYTES,
     RunConfig,
     Value,
-    has_peak,
     in_range,
     value_bytes_max,
     window_max,
@@ -49,9 +48,8 @@ class Sizing:
         self, point: RunConfig, free: Collection[str], method: Method = DEFAULT_METHOD
     ) -> None:
         self.free = free
-        self.survey = (
-            None if point.is_modelled else method.survey
-        )  # Modelled actors may share CPUs.
+        # A survey limits the actors to the nodes' cores, but modelled actors may share cores.
+        self.survey = None if point.is_modelled else method.survey
         self.batch_settings = batch_settings(point)
         """The names of the settings that limit the batches of the point's protocol."""
         self.has_batches = find_protocol(point.protocol).batches_requests
@@ -60,9 +58,7 @@ class Sizing:
             point.is_modelled or point.backend == "simulation" or self.is_system
         )
         """Whether a protocol runs on hosts whose limits only its trials can show."""
-        self.checks_peaks = method.checks_peaks
-        self.has_peak = can_saturate(point) if method.checks_peaks else has_peak(point)
-        self.checks_real_hosts = self.has_real_hosts and method.checks_peaks
+        self.has_peak = can_saturate(point)
         self._capacities: dict[WorkloadConfig, float] = {}
 
     def change(self, config: RunConfig, changes: Mapping[str, Value]) -> RunConfig:
@@ -131,13 +127,13 @@ class Sizing:
         warmup_s = margins.WARMUP_LATENCIES * latency_s
         batched_requests = self.requests_per_batch(config) * self.batch_settings.hosts
         requests_per_burst = min(config.clients, batched_requests)
-        bursts = margins.REAL_BURSTS if self.checks_real_hosts else margins.MEASURED_BURSTS
+        bursts = margins.REAL_BURSTS if self.has_real_hosts else margins.MEASURED_BURSTS
         requests = max(bursts * requests_per_burst, margins.MEASURED_REQUESTS)
         duration_s = max(margins.MEASURED_LATENCIES * latency_s, requests / rate_rps)
         if self.has_real_hosts and config.peak_role == TRIAL:
             warmup_s *= margins.REAL_TRIAL_SHARE
             duration_s *= margins.REAL_TRIAL_SHARE
-        elif self.checks_real_hosts and config.peak_role == AT:
+        elif self.has_real_hosts and config.peak_role == AT:
             duration_s = max(duration_s, margins.REAL_POINT_DURATION_S)
         warmup_s += filling_requests(config) / rate_rps
         is_simulated = config.backend == "simulation"

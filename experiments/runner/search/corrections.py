@@ -1,14 +1,14 @@
 """Applies the fixes of warnings to the settings that a search has chosen.
 
 A warning such as "Warm up longer" is an instruction to whoever chose the value. If a search did, it
-applies the fix and measures the point again, with all its repeats. Each set of settings is an
-*attempt*. Replaced attempts stay in the folder, and `found_by_searches` drops them with the trials.
+applies the fix and measures the point again, with all its repeats. That is a further attempt at the
+same question. The replaced attempt stays in the folder, but readers do not get it.
 
-Only a warning causes another attempt, never the measured value itself. Attempts are a function of
-the stored rows, so they resume like trials.
+Only a warning causes another attempt, never the measured value itself. Settled runs are not checked
+again, so a changed threshold does not remeasure a finished folder.
 """
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator
 from functools import cached_property
 
 import pandas as pd
@@ -20,6 +20,7 @@ from experiments.analysis.warnings.rules import RULES
 from experiments.schema.peak_roles import AT, LOWER_LOADS
 from experiments.schema.rows import Run
 from experiments.schema.validity import is_valid_run
+from experiments.storage.answers import Answers
 from experiments.suite import Suite, run_of
 from experiments.suite.run_config import RunConfig
 
@@ -30,15 +31,18 @@ Correct = Callable[[RunConfig, Change], RunConfig | None]
 
 
 class Corrections:
-    """The attempts at the points of a suite, given the `rows` of the runs that have ended."""
+    """Decides which points of a suite get a further attempt, from the warnings about their runs."""
 
-    def __init__(self, suite: Suite, rows: Mapping[str, Run]) -> None:
+    def __init__(self, suite: Suite, answers: Answers) -> None:
         self._suite = suite
-        self._rows = rows if suite.rules.checks_peaks else {}
+        self.answers = answers
 
-    def latest(self, point: RunConfig, correct: Correct) -> RunConfig:
-        """Return the settings of the latest attempt at a point. It may not have run yet."""
-        for _ in range(CORRECTIONS_MAX):
+    def latest(self, point: RunConfig, correct: Correct, made: int = 0) -> RunConfig:
+        """Return `point`, or its correction if one of its runs calls for it.
+
+        `made` is the number of corrections that have led to `point`.
+        """
+        for _ in range(made, CORRECTIONS_MAX):
             fixes = (self._fixes.get(row["run_id"]) for row in self.valid_rows(point))
             attempts = (correct(point, fix) for fix in fixes if fix)
             if (corrected := next(filter(None, attempts), None)) is None:
@@ -49,17 +53,23 @@ class Corrections:
     def valid_rows(self, point: RunConfig) -> Iterator[Run]:
         """Yield the valid runs among the repeats that the suite asks for, in their order."""
         for repeat in range(self._suite.repeats):
-            row = self._rows.get(run_of(self._suite, point, repeat).run_id)
+            row = self.answers.row_of(run_of(self._suite, point, repeat))
             if row is not None and is_valid_run(row):
                 yield row
 
     @cached_property
     def _fixes(self) -> dict[str, Change]:
-        """The change that clears all warnings about a run, by run_id."""
-        measured = [row for row in self._rows.values() if row["peak_role"] in (AT, *LOWER_LOADS)]
+        """The change that clears all warnings about a run that is not settled, by run_id."""
+        rows, settled_ids = self.answers.rows, self.answers.settled.run_ids
+        # Some rules compare runs, so they need the settled ones too.
+        measured = [row for row in rows.values() if row["peak_role"] in (AT, *LOWER_LOADS)]
+        if all(row["run_id"] in settled_ids for row in measured):
+            return {}
         warnings = at_percentile(check_results(pd.DataFrame(measured)))
-        pairs = zip(warnings["rule"], warnings["run_id"], strict=True)
-        is_fixed = [self._invalidates(RULES[name], self._rows[run_id]) for name, run_id in pairs]
+        is_fixed = [
+            run_id not in settled_ids and self._invalidates(RULES[name], rows[run_id])
+            for name, run_id in zip(warnings["rule"], warnings["run_id"], strict=True)
+        ]
         return {
             str(run_id): _merged(summary.fix for summary in group_by_rule(of_run))
             for run_id, of_run in warnings.loc[is_fixed].groupby("run_id")

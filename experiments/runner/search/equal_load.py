@@ -1,14 +1,16 @@
 """The plan of `load = "auto"`: find each peak, then offer all protocols the same request rates.
 
 The steps are the peaks, the reference rate, and the other rates in ascending order. A protocol's
-curve ends at its first overload. The rates are a function of the earliest run at each peak, so they
-stay the same when the suite resumes or gets more repeats, unless one of these corrects the peak.
-With a latency limit, the probes of `rate_search` follow.
+curve ends at its first overload. With a latency limit, the probes of `rate_search` follow.
+
+The rates follow from the earliest run at each peak, so they stay the same when the suite resumes or
+gets more repeats, unless one of these corrects the peak. A finished suite keeps the rates that it
+has, even if they were chosen by another rule.
 """
 
 import math
 import statistics
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 from itertools import chain, zip_longest
 from operator import attrgetter
@@ -22,7 +24,9 @@ from experiments.runner.planning.load import expected_load
 from experiments.runner.planning.rates import NEAR_PEAK_SHARE, curve_rates_rps
 from experiments.runner.search.peak_search import PeakPlan, Search, with_points
 from experiments.runner.search.rate_search import PROBES_MEAN, RateSearch
+from experiments.schema.peak_roles import RATE
 from experiments.schema.rows import Run
+from experiments.storage.answers import Answers
 from experiments.suite import RunSpec, Suite, run_of
 from experiments.suite.expansion import NearPeak
 from experiments.suite.run_config import WINDOWS, RunConfig, config_of
@@ -34,10 +38,10 @@ _windows = attrgetter(*WINDOWS)
 class EqualLoadPlan(PeakPlan):
     """Searches the peaks with closed-loop clients. Its `suite_at_peaks` adds the open loops."""
 
-    def __init__(self, suite: Suite, rows: Mapping[str, Run]) -> None:
-        super().__init__(replace(suite.without(_RATE), loads_below_peak=0), rows)
+    def __init__(self, suite: Suite, answers: Answers) -> None:
+        super().__init__(replace(suite.without(_RATE), loads_below_peak=0), answers)
         self._asked = suite
-        self._rate_search = RateSearch(suite, rows)
+        self._rate_search = RateSearch(suite, answers.rows)
         self._open_loops = self._forecast_open_loops() if self.ready() else [*self.after_steps()]
 
     def steps(self) -> list[list[RunConfig]]:
@@ -77,29 +81,14 @@ class EqualLoadPlan(PeakPlan):
                 yield Forecast(typical, runs, may_grow=True, may_be_stored=True)
 
     def with_earlier_results(self, runs: Iterable[RunSpec]) -> list[RunSpec]:
-        """Tell each open loop what earlier runs have shown about its windows."""
-        informed = {
-            run.run_id: run
+        """Tell each open loop near a peak between which windows its pilots should look."""
+        hints = {
+            run_of(self.suite, point, repeat).run_id: near_peak
             for search, curve in self._curves().items()
-            for run in self._runs_along(search, curve)
+            for point, near_peak in _near_peak(search, curve)
+            for repeat in range(self.suite.repeats)
         }
-        return [informed.get(run.run_id, run) for run in runs]
-
-    def _runs_along(self, search: Search, curve: Sequence[RunConfig]) -> Iterator[RunSpec]:
-        """Yield the runs of a curve. A correction keeps the windows of the attempt it replaces."""
-        peak, peak_rps, previous = search.peak, _expected_peak_rps(search), None
-        for point in sorted(curve, key=attrgetter(_RATE)):
-            is_near = search.has_peak and point.arrival_rate_rps >= NEAR_PEAK_SHARE * peak_rps
-            first_attempt = search.first_attempt_at_rate(peak_rps, point.arrival_rate_rps)
-            measured = next(map(config_of, search.valid_rows(first_attempt)), None)
-            for repeat in range(self.suite.repeats):
-                run = run_of(self.suite, point, repeat)
-                if measured is not None:
-                    yield run.with_windows_of(measured)
-                elif is_near:
-                    yield run._replace(near_peak=NearPeak(peak, previous))
-            if measured is not None and _windows(measured) != _windows(peak):
-                previous = measured
+        return [run._replace(near_peak=hints.get(run.run_id)) for run in runs]
 
     def _curves(self) -> dict[Search, list[RunConfig]]:
         """Return the open loops of each search that has not failed."""
@@ -107,17 +96,24 @@ class EqualLoadPlan(PeakPlan):
         return {search: curve + self._probes(search, curve) for search, curve in curves}
 
     def _probes(self, search: Search, curve: Sequence[RunConfig]) -> list[RunConfig]:
-        if not self.suite.p99_limit_ms:
+        is_final = search.stored.final_loads(RATE, search.peak) and not search.stored.has_new_runs
+        if not self.suite.p99_limit_ms or is_final:
             return []
         at_rate = partial(search.at_rate, _expected_peak_rps(search))
         return list(self._rate_search.probes(search.peak, curve, at_rate))
 
     def _fixed_curves(self) -> dict[Search, list[RunConfig]]:
-        """Return the open loops that the peaks or the user determine."""
+        """Return the open loops that the peaks or the user determine, or that are final."""
         peaks_rps = {search: _expected_peak_rps(search) for search in self.searches}
         found = {search: rps for search, rps in peaks_rps.items() if not math.isnan(rps)}
         if not found:
             return {}
+        final = {search: search.stored.final_loads(RATE, search.peak) for search in found}
+        if all(final.values()):
+            return {
+                search: [search.at_rate(found[search], rate_rps) for rate_rps in rates_rps]
+                for search, rates_rps in final.items()
+            }
         # Hosts without a peak get only the rates that all curves share.
         lowest_rps = min(found.values())
         ends_rps = [rps if search.has_peak else lowest_rps for search, rps in found.items()]
@@ -136,6 +132,17 @@ class EqualLoadPlan(PeakPlan):
         if not self.suite.varies_only_protocol():
             return [[reference_rps]] * len(peaks_rps)
         return [[reference_rps, *rates_rps] for rates_rps in curve_rates_rps(peaks_rps)]
+
+
+def _near_peak(search: Search, curve: Sequence[RunConfig]) -> Iterator[tuple[RunConfig, NearPeak]]:
+    """Yield each point of a curve that is near the peak, with the runs that bound its windows."""
+    peak, peak_rps, previous = search.peak, _expected_peak_rps(search), None
+    for point in sorted(curve, key=attrgetter(_RATE)):
+        if search.has_peak and point.arrival_rate_rps >= NEAR_PEAK_SHARE * peak_rps:
+            yield point, NearPeak(peak, previous)
+        measured = next(map(config_of, search.valid_rows(point)), peak)
+        if _windows(measured) != _windows(peak):
+            previous = measured
 
 
 def _up_to_overload(

@@ -1,18 +1,18 @@
 """Searches the peak throughput of each point of a suite.
 
 The `Search` of a point runs one trial after the other, whose settings `peak_settings` chooses.
-Trials are stored like other runs, so a search can resume. `PeakPlan` hands out the trials of all
-searches of a suite.
+`PeakPlan` hands out the trials of all searches of a suite.
 
 When all searches have ended, the suite becomes an ordinary one, whose points have the settings that
 were found (`suite_at_peaks`). Its repeats and its precision apply only to these points. Beside the
 peak, they include *lower loads*: fewer clients with their own windows, for a curve.
-The setting `peak_role` marks a run as a `TRIAL`, as `AT` the peak, or as below it.
-Each point is the latest attempt of its `corrections`.
+
+For each of these points, a search first asks the folder (`StoredSearch`), and the planner only if
+the folder has no answer. So a sweep resumes in the same way, whichever release began it.
 """
 
 import math
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import lru_cache
 from itertools import chain
@@ -26,16 +26,18 @@ from experiments.runner.planning.method import Method
 from experiments.runner.planning.simulation_cost import run_s
 from experiments.runner.search.corrections import Corrections
 from experiments.runner.search.peak_settings import PeakSettings
-from experiments.runner.search.stored_searches import StoredSearches, prefer_stored
-from experiments.runner.search.trials import Trial, best_rps
-from experiments.schema.peak_roles import AT, TRIAL
+from experiments.runner.search.trials import Trial, best_rps, best_trial
+from experiments.schema.peak_roles import AT, BELOW, TRIAL
+from experiments.schema.questions import Question
 from experiments.schema.rows import Run
 from experiments.schema.validity import OK, is_valid_run
 from experiments.storage import store
+from experiments.storage.answers import Answers
 from experiments.storage.store import ResultsWriter
+from experiments.storage.stored_search import StoredAttempt, StoredSearch
 from experiments.storage.table_files import ResultsError, digests_of
 from experiments.suite import RunSpec, Suite, run_of
-from experiments.suite.run_config import UNPLANNED_WINDOWS, WINDOWS, RunConfig
+from experiments.suite.run_config import RunConfig
 
 AFTER_FIRST_TRIAL = margins.TRIALS_MEAN - 1
 """How many trials are expected after the first of a search."""
@@ -51,38 +53,19 @@ class Search:
     search, like the lower loads.
     """
 
-    def __init__(self, suite: Suite, settings: PeakSettings, loads: Sequence[int]) -> None:
+    def __init__(
+        self, suite: Suite, settings: PeakSettings, loads: Sequence[int], corrections: Corrections
+    ) -> None:
         self._suite = suite
         self._settings = settings
         self._loads = loads
-        self._stored = StoredSearches(suite, [])
-        self._corrections = Corrections(suite, {})
-        self.trials: list[Trial] = []
+        self._corrections = corrections
+        self.stored = StoredSearch.find(suite, settings.asked, settings.fixed, corrections.answers)
+        self.trials: list[Trial] = self.stored.trials
         self.next: RunSpec | None = None
         """The trial that runs next or is under way; None when the search has ended."""
-        self._plan_next_trial()
-
-    def resume(
-        self, rows: Mapping[str, Run], stored: StoredSearches, corrections: Corrections
-    ) -> None:
-        """Replay the stored trials, before any new trial."""
-        assert self.next is not None
-        self._stored, self._corrections = stored, corrections
-        first_trial = self.next.config
-        self._replay(rows)
-        replayed = {row["run_id"] for _, row in self.trials}
-        others = [
-            trial for trial in stored.trials(first_trial) if trial[1]["run_id"] not in replayed
-        ]
-        has_failed = not all(is_valid_run(row) for _, row in self.trials)
-        if others and not has_failed:  # Another version of the planner has chosen them.
-            self.trials += others
+        if not self.stored.is_settled:
             self._plan_next_trial()
-            self._replay(rows)
-
-    def _replay(self, rows: Mapping[str, Run]) -> None:
-        while self.next is not None and self.next.run_id in rows:
-            self.add(rows[self.next.run_id])
 
     def add(self, row: Run) -> None:
         """Record the result of the `next` trial."""
@@ -101,8 +84,8 @@ class Search:
 
     @property
     def peak(self) -> RunConfig:
-        """The settings of the peak so far, with their corrections."""
-        return self._corrected(self._chosen)
+        """The settings of the peak: the stored ones, or else those of the best trial so far."""
+        return self._answer(self._chosen) if self.trials else self._chosen
 
     @property
     def _chosen(self) -> RunConfig:
@@ -121,41 +104,62 @@ class Search:
         """
         if not self.trials:
             return math.nan
-        first_trial, _ = self.trials[0]
-        imprecise = self._settings.chosen(self.trials, is_precise=False)
-        peaks = self.peak, self._corrected(replace(imprecise, run_length=first_trial.run_length))
-        rows = (row for peak in dict.fromkeys(peaks) for row in self.valid_rows(peak))
+        attempts = self._attempts(self._chosen)
+        too_short = [each.config for each in attempts if self._is_too_short(each, self._chosen)]
+        rows = (row for peak in (self.peak, *too_short[-1:]) for row in self.valid_rows(peak))
         confirmed = min(rows, key=itemgetter("started_at"), default=None)
         return (confirmed and confirmed["throughput_rps"]) or best_rps(self.trials)
 
     def valid_rows(self, point: RunConfig) -> list[Run]:
-        """Return the checked runs of one of its points. Older suites check none."""
+        """Return the valid runs of one of its points, up to the suite's `repeats`."""
         return list(self._corrections.valid_rows(point))
-
-    def _corrected(self, point: RunConfig) -> RunConfig:
-        return self._corrections.latest(point, self._settings.corrected)
 
     def points(self) -> Iterator[RunConfig]:
         """Yield the lower loads and then the peak, once the search has ended."""
         peak = self._chosen
         rates = [row["throughput_rps"] for _, row in self.trials if is_valid_run(row)]
         most_rps = max(rates, default=math.nan)
-        lower_loads = self._settings.lower_loads(peak, most_rps, self._suite.loads_below_peak)
-        below = _with_own_windows(peak) if self._suite.rules.plans_below_peak else peak
-        stored = self._stored.lower_loads(below)
-        for clients in sorted({*prefer_stored(lower_loads, stored), *self._loads} - {peak.clients}):
-            point = stored.get(clients) or self._settings.below(below, most_rps, clients)
-            yield self._corrected(point)
+        loads = {*map(int, self.stored.final_loads(BELOW, self.peak))}
+        if not loads:
+            stored = [int(clients) for clients in self.stored.loads(BELOW)]
+            loads = self._settings.lower_loads(peak, most_rps, self._suite.loads_below_peak, stored)
+        for clients in sorted({*loads, *self._loads} - {peak.clients}):
+            yield self._answer(self._settings.below(peak, most_rps, clients))
         yield self.peak
 
     def at_rate(self, peak_rps: float, rate_rps: float) -> RunConfig:
         """Return the settings of an open loop with the design of the `peak`."""
-        return self._corrected(self.first_attempt_at_rate(peak_rps, rate_rps))
-
-    def first_attempt_at_rate(self, peak_rps: float, rate_rps: float) -> RunConfig:
-        """Return the settings of `at_rate` before any correction."""
         is_precise = self._suite.precision > 0
-        return self._settings.at_rate(self.peak, peak_rps, rate_rps, is_precise=is_precise)
+        planned = self._settings.at_rate(self.peak, peak_rps, rate_rps, is_precise=is_precise)
+        return self._answer(planned)
+
+    def _answer(self, planned: RunConfig) -> RunConfig:
+        """Return the settings that answer the same question as the `planned` ones.
+
+        They are those of the latest stored attempt, if there is one. A warning may correct them.
+        """
+        stored = [each for each in self._attempts(planned) if not self._is_too_short(each, planned)]
+        *replaced, latest = [each.config for each in stored] or [planned]
+        return self._corrections.latest(latest, self._settings.corrected, made=len(replaced))
+
+    def _attempts(self, planned: RunConfig) -> list[StoredAttempt]:
+        """Return the stored attempts at the question of `planned`, unless they are outdated.
+
+        A search continues if it retries a failed trial. If it then finds a better peak, the runs
+        that followed from the old peak no longer describe it.
+        """
+        _, role, load = Question.of(planned)
+        attempts = self.stored.attempts(role, load)
+        valid = [trial for trial in self.trials if is_valid_run(trial[1])]
+        if self.stored.is_settled or not (attempts and valid):
+            return attempts
+        _, best = best_trial(valid)
+        return [each for each in attempts if each.rows[-1]["started_at"] >= best["started_at"]]
+
+    def _is_too_short(self, attempt: StoredAttempt, planned: RunConfig) -> bool:
+        """Return whether the suite has gained a precision, which needs longer runs."""
+        may_be_short = self._suite.precision > 0 and not self.stored.is_precise(attempt)
+        return may_be_short and attempt.config.duration_s < planned.duration_s
 
     def urgency(self) -> float:
         """Return the priority of the `next` trial.
@@ -187,13 +191,6 @@ class Search:
         return [run for run in runs if not _repeats_a_trial(run)]
 
 
-def _with_own_windows(peak: RunConfig) -> RunConfig:
-    """Return the settings of a peak, but leave the windows that the search chose to pilots."""
-    windows = [key for key in WINDOWS if key in peak.tuned.split()]
-    defaults = {key: UNPLANNED_WINDOWS[key] for key in windows}
-    return replace(peak, planned=" ".join(windows), **defaults)
-
-
 class SuiteAtPeaks(Suite, frozen=True, kw_only=True):
     """A suite whose points are those that its searches have found."""
 
@@ -211,14 +208,11 @@ def with_points(suite: Suite, points: Iterable[RunConfig]) -> Suite:
 
 
 class PeakPlan(Plan):
-    """The searches of a suite, continued from the `rows` of the trials that have ended."""
+    """The searches of a suite, continued from the `answers` that its folder has."""
 
-    def __init__(self, suite: Suite, rows: Mapping[str, Run]) -> None:
+    def __init__(self, suite: Suite, answers: Answers) -> None:
         self.suite = suite
-        self.searches = list(_create_searches(suite))
-        stored, corrections = StoredSearches(suite, rows.values()), Corrections(suite, rows)
-        for search in self.searches:
-            search.resume(rows, stored, corrections)
+        self.searches = list(_create_searches(suite, Corrections(suite, answers)))
         self._under_way: dict[str, Search] = {}
         self.next_stage: list[Forecast] = []
         """The runs that are known to follow the trials."""
@@ -279,7 +273,7 @@ _cached_settings = lru_cache(maxsize=4096)(PeakSettings)
 """A cache, because choosing a first trial is slow, and the plan of a suite is built many times."""
 
 
-def _create_searches(suite: Suite) -> Iterator[Search]:
+def _create_searches(suite: Suite, corrections: Corrections) -> Iterator[Search]:
     """Yield a search for each point. Points that differ only in their clients share one."""
     # The key is a point with a placeholder for its clients, and the settings that the user fixed.
     client_counts_by_point: dict[tuple[RunConfig, frozenset[str]], list[int]] = {}
@@ -292,7 +286,7 @@ def _create_searches(suite: Suite) -> Iterator[Search]:
         asked = replace(point, clients=max(client_counts))
         settings = _cached_settings(asked, fixed_keys, Method.of(suite))
         asked_loads = client_counts if "clients" in fixed_keys else []
-        yield Search(suite, settings, asked_loads)
+        yield Search(suite, settings, asked_loads, corrections)
 
 
 def _repeats_a_trial(run: RunSpec) -> bool:

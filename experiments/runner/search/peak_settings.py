@@ -10,10 +10,11 @@ bottleneck.
 Later runs inherit the dilation that a run on Ray has needed. `Sizing` applies each change to the
 settings that the user has not fixed, and derives timeouts and run times from the load.
 
-Everything here is a function of the results so far, so an interrupted search resumes by replaying
-its stored trials. The setting `peak_role` marks a run as a trial, as at the peak, or as below it.
+Everything here is a function of the results so far, so an interrupted search continues from its
+stored trials. The setting `peak_role` marks a run as a trial, as at the peak, or as below it.
 """
 
+import math
 from collections.abc import Collection, Sequence
 from functools import cached_property
 from itertools import chain
@@ -45,6 +46,8 @@ from experiments.suite import SHOWN_CHOICES
 from experiments.suite.definition import without_keys
 from experiments.suite.run_config import (
     SYSTEM_SETTINGS,
+    UNPLANNED_WINDOWS,
+    WINDOWS,
     RunConfig,
     conflicts,
     settings_with,
@@ -73,9 +76,6 @@ REAL_SPEEDUP_MIN = 1.1
 REAL_STALLS_MAX = 2
 """A search at a busy event loop ends after this many. One step may be too small for the noise."""
 
-_FULL_BATCH_SHARE = 0.8
-"""Batches of this share of their maximum size would hardly get cheaper with more clients."""
-
 
 class PeakSettings:
     """Chooses the settings for the peak of one point. Those named in `fixed` stay as `asked`."""
@@ -96,14 +96,16 @@ class PeakSettings:
         if method.is_fair and self._sizing.has_real_hosts:
             can_pin = method.survey is not None and method.survey.can_pin
             fair = without_keys(fixed, fair_settings(can_pin=can_pin))
-        self._asked = _with_accepted(replace(asked, tuned=" ".join([*free, *fair])), fair)
+        self.asked = _with_accepted(replace(asked, tuned=" ".join([*free, *fair])), fair)
+        """The user's point. Its `tuned` names the settings that the search chooses."""
+        self.fixed = fixed
         self._trial_length = asked.run_length if "run_length" in fixed else "fixed"
         self._steps = Steps(self._sizing)
         self._speedup_min = REAL_SPEEDUP_MIN if self._sizing.has_real_hosts else SPEEDUP_MIN
 
     @cached_property
     def _first_trial(self) -> RunConfig:
-        trial = replace(self._asked, peak_role=TRIAL, run_length=self._trial_length)
+        trial = replace(self.asked, peak_role=TRIAL, run_length=self._trial_length)
         return first_guess(self._sizing, trial)
 
     def next_trial(self, trials: Sequence[Trial]) -> RunConfig | None:
@@ -116,17 +118,17 @@ class PeakSettings:
         tried = {_trial_key(tried_config) for tried_config, _ in trials}
         without_burst = correct_for_burst(last_config, last_row)
         bursts = sum(correct_for_burst(*trial) is not None for trial in trials)
-        may_retry = bursts <= BURST_RETRIES_MAX or not self._sizing.checks_peaks
+        may_retry = bursts <= BURST_RETRIES_MAX
         if may_retry and without_burst is not None and _trial_key(without_burst) not in tried:
             return without_burst
         promising_index = most_promising_index(trials, self._speedup_min)
         config, row = trials[promising_index]
-        if self._is_final(config, row, stalls=len(trials) - promising_index - 1):
+        if self._is_final(row, stalls=len(trials) - promising_index - 1):
             return None
         if self._steps.is_at_busy_loop(row) and self._steps.is_at_busy_loop(last_row):
             config, row = last_config, last_row  # A plateau may end at a larger load.
         candidates = self._steps.after(config, row)
-        if self._sizing.checks_peaks and not is_peak(row):  # A slower trial may show the way on.
+        if not is_peak(row):  # A slower trial may show the way on.
             candidates = chain(candidates, self._steps.after(last_config, last_row))
         for candidate in candidates:
             is_new = _trial_key(candidate) not in tried
@@ -134,7 +136,7 @@ class PeakSettings:
                 return candidate
         return None
 
-    def _is_final(self, config: RunConfig, row: Run, stalls: int) -> bool:
+    def _is_final(self, row: Run, stalls: int) -> bool:
         """Return whether the search ends at a trial that `stalls` later trials did not beat."""
         cause = cause_of(row)
         if stalls >= STALLS_MAX or (cause is Cause.CLIENTS and not self.has_peak):
@@ -144,13 +146,7 @@ class PeakSettings:
         # Real hosts have no computed capacity, so only a further step shows that they have no room.
         if self._steps.is_at_busy_loop(row):
             return stalls >= REAL_STALLS_MAX
-        if stalls:
-            return is_peak(row) or cause in (Cause.MACHINE, Cause.CLIENT_LINK)
-        if self._sizing.checks_real_hosts:
-            return False
-        full_bytes = _FULL_BATCH_SHARE * getattr(config, self._sizing.batch_settings.size)
-        is_cpu_used_up = cause is Cause.CPU and row["busiest_share"] >= REACHED_SHARE
-        return is_cpu_used_up and row["batch_bytes_mean"] >= full_bytes
+        return stalls > 0 and (is_peak(row) or cause in (Cause.MACHINE, Cause.CLIENT_LINK))
 
     def chosen(self, trials: Sequence[Trial], *, is_precise: bool) -> RunConfig:
         """Return the settings of the peak, once the search has ended.
@@ -168,28 +164,36 @@ class PeakSettings:
                 config = self._sizing.fit_to_load(config, row["throughput_rps"])
         else:  # The first trial has failed, and its reason is the result.
             config, _ = trials[0]
-        config = replace(config, peak_role=AT, run_length=self._asked.run_length)
+        config = replace(config, peak_role=AT, run_length=self.asked.run_length)
         return self._lengthen(config) if is_precise else config
 
-    def lower_loads(self, peak: RunConfig, peak_rps: float, count: int) -> list[int]:
+    def lower_loads(
+        self, peak: RunConfig, peak_rps: float, count: int, stored: Collection[int] = ()
+    ) -> set[int]:
         """Return up to `count` client counts below the peak, for a latency-throughput curve.
 
         The lowest is one client for each host. The others grow geometrically from below the knee
-        of the curve, where requests begin to queue. `peak_rps` is nan if no trial was valid.
+        of the curve, where requests begin to queue. `peak_rps` is nan if no trial was valid. A
+        `stored` client count replaces the nearest one that has no run.
         """
         if "clients" not in self._sizing.free or not count or not peak_rps > 0:
-            return []
+            return set()
         fewest_clients = max(peak.replicas, peak.client_actors)
         # By Little's law, this many clients would reach the peak if no request had to queue.
         knee_clients = peak_rps * self._sizing.unloaded_latency_s(peak, peak_rps)
         second_fewest = max(2 * fewest_clients, min(knee_clients / 2, peak.clients / 8))
         up_to_peak = np.geomspace(second_fewest, peak.clients, count)[:-1]  # Without the peak.
         loads = {fewest_clients, *map(round_up, up_to_peak)}
-        return sorted(clients for clients in loads if clients < peak.clients)
+        return prefer_stored([clients for clients in loads if clients < peak.clients], stored)
 
     def below(self, peak: RunConfig, peak_rps: float, clients: int) -> RunConfig:
-        """Return the settings of the peak with fewer clients, and the run times that these need."""
-        config = replace(peak, clients=clients, peak_role=BELOW)
+        """Return the settings of the peak with fewer clients, and the run times that these need.
+
+        The peak's windows suit only its long queues, so pilots choose those that are free.
+        """
+        windows = {key: UNPLANNED_WINDOWS[key] for key in WINDOWS if key in peak.tuned.split()}
+        config = replace(peak, **windows, planned=" ".join(windows))
+        config = replace(config, clients=clients, peak_role=BELOW)
         if not peak_rps > 0:  # It may be nan.
             return config
         config = self._sizing.change(config, self._sizing.run_times(config, peak_rps))
@@ -200,7 +204,7 @@ class PeakSettings:
     ) -> RunConfig:
         """Return the settings of an open loop with the design of the peak."""
         config = rates.at_rate(peak, peak_rps, rate_rps)
-        if self._sizing.checks_real_hosts:
+        if self._sizing.has_real_hosts:
             config = rates.on_real_hosts(config, peak, peak_rps)
         return self._lengthen(config) if is_precise else config
 
@@ -218,9 +222,20 @@ class PeakSettings:
         warmup_s = 4 * config.warmup_s
         duration_s = 4 * config.duration_s
         if config.run_length != "fixed":  # The run ends when it is steady, so more time is free.
-            warmup_s = max(warmup_s, self._asked.warmup_s)
-            duration_s = max(duration_s, self._asked.duration_s)
+            warmup_s = max(warmup_s, self.asked.warmup_s)
+            duration_s = max(duration_s, self.asked.duration_s)
         return self._sizing.change(config, {"warmup_s": warmup_s, "duration_s": duration_s})
+
+
+def prefer_stored(planned: Collection[int], stored: Collection[int]) -> set[int]:
+    """Return the planned client counts. Any other stored count replaces the nearest missing one."""
+    kept = {clients for clients in planned if clients in stored}
+    missing = sorted({*planned} - kept)
+    for clients in sorted({*stored} - kept)[: len(missing)]:
+        distances = [abs(math.log(other / clients)) for other in missing]
+        del missing[distances.index(min(distances))]
+        kept.add(clients)
+    return {*kept, *missing}
 
 
 def _with_accepted(config: RunConfig, defaults: Change) -> RunConfig:

@@ -51,7 +51,7 @@ class Steps:
 
     def is_at_busy_loop(self, row: Run) -> bool:
         """Return whether a trial's bottleneck is a real event loop, which may have more room."""
-        return self._sizing.checks_real_hosts and cause_of(row) in _OF_BUSY_LOOPS
+        return self._sizing.has_real_hosts and cause_of(row) in _OF_BUSY_LOOPS
 
     def after(self, config: RunConfig, row: Run) -> Iterator[RunConfig]:
         """Yield settings that may remove the bottleneck of a trial, the most likely first."""
@@ -165,7 +165,7 @@ class Steps:
     def _smaller_batches(self, config: RunConfig, _: float) -> Iterator[RunConfig]:
         """Keep the same bytes in flight in more batches, which a slow link passes more evenly."""
         size, window = self._batch_settings.size, self._batch_settings.window
-        if self._sizing.has_batches and self._sizing.checks_peaks and size in self._sizing.free:
+        if self._sizing.has_batches and size in self._sizing.free:
             changes = {size: getattr(config, size) // 4, window: 4 * getattr(config, window)}
             yield self._sizing.change(config, changes)
 

@@ -17,7 +17,7 @@ from experiments.suite.run_config import RunConfig
 def run_to_survey(suite: Suite) -> RunSpec | None:
     """Return the suite's largest run on unmodelled hosts, if it still needs a survey."""
     is_surveyed = suite.survey is not None and not suite.lacks_request_size
-    if is_surveyed or not (suite.searches_peaks and suite.rules.checks_peaks):
+    if is_surveyed or not suite.searches_peaks:
         return None
     live = (point for point in suite.points() if point.backend != "simulation")
     real = [point for point in live if not point.is_modelled]

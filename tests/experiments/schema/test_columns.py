@@ -17,6 +17,7 @@ from experiments.schema.bottleneck import Cause
 from experiments.schema.columns import CAUSES, described_tables
 from experiments.schema.measures import MEASURES
 from experiments.schema.tables import COUNTERS_COLUMNS, TABLES
+from experiments.storage.answers import Answers
 from experiments.storage.journal import Row
 from experiments.suite import Suite, expand
 from experiments.suite.run_config import RunConfig
@@ -35,8 +36,8 @@ class LastRow:
     def __init__(self) -> None:
         self.row: Row = {}
 
-    def well_placed_rows(self) -> dict:
-        return {}
+    def answers(self) -> Answers:
+        return Answers()
 
     def save_run(self, row: Row, tables: object) -> None:
         self.row = row

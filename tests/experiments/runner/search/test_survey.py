@@ -7,6 +7,7 @@ from experiments.runner.preparation import prepare_sweep
 from experiments.runner.search.equal_load import EqualLoadPlan
 from experiments.runner.search.peak_search import PeakPlan
 from experiments.storage import store
+from experiments.storage.answers import Answers
 from experiments.suite import parse
 from tests.support.fake_real_hosts import served
 
@@ -32,14 +33,14 @@ def fair_settings(plan: PeakPlan) -> tuple[int, str]:
 )
 def test_only_unmodelled_hosts_of_new_folders_are_pinned_and_wait(base, top_level, expected):
     suite = parse({"name": "x", "load": "auto", "base": base, **top_level})
-    assert fair_settings(EqualLoadPlan(suite, {})) == expected
+    assert fair_settings(EqualLoadPlan(suite, Answers())) == expected
 
 
 @pytest.mark.parametrize(("link_mbit_s", "batch_bytes"), [(10, 8192), (100, 65_507), (0, 65_507)])
 def test_a_batch_leaves_a_slow_link_within_20_ms(link_mbit_s: float, batch_bytes: int) -> None:
     survey = PINNED["survey"] | {"link_mbit_s": link_mbit_s}
     suite = parse({"name": "x", "load": "auto", "survey": survey, "base": {"protocol": "jpaxos"}})
-    (trial,) = EqualLoadPlan(suite, {}).ready()
+    (trial,) = EqualLoadPlan(suite, Answers()).ready()
     assert trial.config.batch_bytes_max == batch_bytes
 
 
@@ -48,13 +49,13 @@ def test_a_link_bound_leader_has_a_second_window_of_requests_waiting(protocol, c
     survey = PINNED["survey"] | {"link_mbit_s": 100}
     base = {"protocol": protocol, "request_bytes": 4096}
     suite = parse({"name": "x", "load": "auto", "survey": survey, "base": base})
-    (trial,) = EqualLoadPlan(suite, {}).ready()
+    (trial,) = EqualLoadPlan(suite, Answers()).ready()
     assert trial.config.clients == clients
 
 
 def test_a_plain_peak_search_keeps_its_defaults() -> None:
     suite = parse({"name": "x", "peak": True, **PINNED})
-    assert fair_settings(PeakPlan(suite, {})) == (0, "leave_behind")
+    assert fair_settings(PeakPlan(suite, Answers())) == (0, "leave_behind")
 
 
 @pytest.mark.system

@@ -1,0 +1,153 @@
+"""Turns the stored runs of one search back into settings, whichever release chose them.
+
+The id of a run covers the settings that a search chose for it. The runner takes these settings
+from here, and not from its planner, so it finds the stored runs under their ids, and gives further
+repeats the same settings.
+"""
+
+from collections.abc import Collection, Iterator
+from itertools import chain
+from typing import NamedTuple, Self
+
+from msgspec.structs import replace
+
+from experiments.schema.peak_roles import AT, TRIAL
+from experiments.schema.questions import LOAD_SETTINGS, Question
+from experiments.schema.rows import Run, cell
+from experiments.schema.validity import OK
+from experiments.storage.answers import Answers, Attempt
+from experiments.suite import Suite, run_of
+from experiments.suite.revisions import revision_of
+from experiments.suite.run_config import RunConfig, RunLength
+
+
+class StoredAttempt(NamedTuple):
+    """An attempt at one of the questions of a search."""
+
+    config: RunConfig
+    """The settings of its point, from which `run_of` derives the ids of its rows."""
+    rows: Attempt
+
+    @property
+    def load(self) -> float:
+        """The `load` of its question."""
+        return Question.of(self.config).load
+
+    def is_among(self, run_ids: Collection[str]) -> bool:
+        """Return whether any of its runs has one of these ids."""
+        return any(row["run_id"] in run_ids for row in self.rows)
+
+
+class StoredSearch:
+    """What a folder has for one point of a suite.
+
+    `asked` is the point as the user gave it. Its `tuned` names the settings that the search
+    chooses, and `fixed` those that the user gave.
+    """
+
+    def __init__(
+        self, suite: Suite, asked: RunConfig, fixed: Collection[str], answers: Answers
+    ) -> None:
+        self._suite = suite
+        self._asked = asked
+        self._answers = answers
+        self._settled = answers.settled
+        # On Ray, a run passes the dilation that it has needed on to the runs that follow from it.
+        self._dilations = {asked.dilation}
+        self._trials = self._read_trials(asked.run_length if "run_length" in fixed else "fixed")
+        self._attempts = {
+            role: list(self._read(replace(asked, peak_role=role))) for role in (AT, *LOAD_SETTINGS)
+        }
+
+    @classmethod
+    def find(cls, suite: Suite, asked: RunConfig, fixed: Collection[str], answers: Answers) -> Self:
+        """Return the stored search of a point. Prefer a settled one, even of an earlier release.
+
+        Earlier releases chose other settings than today's search, so their `tuned` differs. Their
+        search counts if it kept the user's settings, and chose all others that its release could.
+        """
+        todays = cls(suite, asked, fixed, answers)
+        for tuned, revision in () if todays.is_settled else answers.methods:
+            keys = {*tuned.split()}
+            has_chosen_all = {*asked.tuned.split()} <= {*keys, *revision_of(revision).unsearched}
+            if tuned != asked.tuned and has_chosen_all and keys.isdisjoint(fixed):
+                earlier = cls(suite, replace(asked, tuned=tuned), fixed, answers)
+                if earlier.is_settled:
+                    return earlier
+        return todays
+
+    @property
+    def trials(self) -> list[tuple[RunConfig, Run]]:
+        """The settings and the row of each trial. A failure counts only as the last trial."""
+        return [
+            (config, rows[0])
+            for config, rows in self._trials
+            if rows[0]["outcome"] == OK or config == self._trials[-1].config
+        ]
+
+    @property
+    def is_settled(self) -> bool:
+        """Whether a finished command has confirmed the peak, so that the search has ended."""
+        peaks = self._attempts[AT]
+        return bool(self._trials) and any(each.is_among(self._settled.run_ids) for each in peaks)
+
+    @property
+    def has_new_runs(self) -> bool:
+        """Whether any run at the peak or at a load has succeeded since a command has finished."""
+        rows = (row for each in chain(*self._attempts.values()) for row in each.rows)
+        return any(
+            row["outcome"] == OK and row["run_id"] not in self._settled.run_ids for row in rows
+        )
+
+    def attempts(self, role: str, load: float = 0) -> list[StoredAttempt]:
+        """Return the attempts at one question, the oldest first."""
+        return [attempt for attempt in self._attempts[role] if attempt.load == load]
+
+    def loads(self, role: str) -> set[float]:
+        """Return the client counts, or the request rates, that have an attempt."""
+        return {attempt.load for attempt in self._attempts[role]}
+
+    def final_loads(self, role: str, peak: RunConfig) -> list[float]:
+        """Return the ascending loads of a peak, if the same suite has finished with that peak."""
+        if self._settled.loads is None:
+            return []
+        run_ids = self._settled.suite_run_ids
+        if not any(each.config == peak and each.is_among(run_ids) for each in self._attempts[AT]):
+            return []
+        return sorted({each.load for each in self._attempts[role] if each.is_among(run_ids)})
+
+    def is_precise(self, attempt: StoredAttempt) -> bool:
+        """Return whether an attempt is known to be long enough for a precision."""
+        return self._settled.is_precise and attempt.is_among(self._settled.suite_run_ids)
+
+    def _read_trials(self, run_length: RunLength) -> list[StoredAttempt]:
+        trials = []
+        for trial in self._read(replace(self._asked, peak_role=TRIAL, run_length=run_length)):
+            trials.append(trial)
+            self._dilations.add(trial.rows[0]["dilation"])
+        return trials
+
+    def _read(self, asked: RunConfig) -> Iterator[StoredAttempt]:
+        """Yield the attempts in one role. One that has only failed is left to the planner."""
+        for rows in self._answers.attempts_like(asked):
+            config = next(filter(None, (self._settings_of(row, asked) for row in rows)), None)
+            if config is not None:
+                attempt = StoredAttempt(config, rows)
+                has_succeeded = any(row["outcome"] == OK for row in rows)
+                is_final = attempt.is_among(self._settled.suite_run_ids)
+                if has_succeeded or is_final or asked.peak_role == TRIAL:
+                    yield attempt
+
+    def _settings_of(self, row: Run, asked: RunConfig) -> RunConfig | None:
+        """Return `asked` with the choices of a run; None if that is not the run's point.
+
+        The id decides, because it also covers what a question leaves out, such as the seed.
+        """
+        keys = {*asked.tuned.split(), LOAD_SETTINGS.get(asked.peak_role, "peak_role")}
+        chosen = {key: cell(row, key) for key in keys.difference(row["planned"].split())}
+        for dilation in sorted(self._dilations):
+            config = replace(asked, **chosen, planned=row["planned"], dilation=dilation)
+            run = run_of(self._suite, config, row["repeat"])
+            if row["run_id"] in (run.run_id, *run.earlier_ids):
+                return config
+        return None

@@ -1,0 +1,139 @@
+"""A stored run stays an answer, whichever planner chose its settings."""
+
+import pytest
+
+import paxoscope
+from experiments.cli import tune
+from experiments.jobs.submit import _copy_previous
+from experiments.metrics.run_result import RunResult
+from experiments.runner.search.peak_search import PeakPlan
+from experiments.runner.search.peak_settings import prefer_stored
+from experiments.storage import store
+from experiments.storage.settled import SETTLED_FILE
+from experiments.suite import load_suite
+from tests.experiments.runner.search.test_corrections import ONE_RATE, retrying
+from tests.experiments.runner.search.test_former_rates import fetch
+from tests.experiments.runner.search.test_rate_search import queueing
+from tests.support.fake_real_hosts import served
+from tests.support.other_planner import change_planner, numbers_of
+
+pytestmark = pytest.mark.system
+
+JPAXOS = {"protocol": "jpaxos"}
+
+
+def interrupted_at(role: str, count: int):
+    """Return hosts on which the user presses Ctrl-C during the `count`-th run with a role."""
+    roles = []
+
+    def behave(config):
+        roles.append(config.peak_role)
+        if roles.count(role) == count:
+            raise KeyboardInterrupt
+        return served(config)
+
+    return behave
+
+
+@pytest.mark.parametrize("release", ["today", "1.1"])
+@pytest.mark.parametrize(
+    ("behave", "settings"),
+    [
+        (served, {"replicas": [3, 5], **JPAXOS}),
+        (served, {"peak": True, **JPAXOS}),
+        (served, {"precision": 20, "repeats_max": 3, **ONE_RATE}),
+        (queueing, {"p99_limit_ms": 7, **JPAXOS}),
+        (retrying(timeout_ms=5000), ONE_RATE),
+    ],
+    ids=["an axis", "lower loads", "a precision", "a p99 limit", "a correction"],
+)
+@pytest.mark.sampled(every=3)
+def test_a_finished_folder_has_nothing_to_run(hosts, monkeypatch, behave, settings, release):
+    hosts.behave = behave
+    table = numbers_of(hosts.run(**settings).table(by_load=True))
+    if release == "1.1":
+        (hosts.folder / SETTLED_FILE).unlink()
+    change_planner(monkeypatch)
+    assert numbers_of(hosts.run(**settings).table(by_load=True)).equals(table)
+    assert not hosts.ran
+
+
+def test_the_other_planner_would_share_no_run_with_todays(hosts, monkeypatch, tmp_path) -> None:
+    todays = set(hosts.run(**JPAXOS).runs["run_id"])
+    change_planner(monkeypatch)
+    hosts.folder = tmp_path / "later"
+    assert not todays & set(hosts.run(**JPAXOS).runs["run_id"])
+
+
+def test_a_finished_tuning_has_nothing_to_run(hosts, monkeypatch) -> None:
+    hosts.behave = queueing
+    options = {"p99_ms": 7, "trials": 5, "out": hosts.folder, "address": "local"}
+    tune.run("real_hosts", {"window": [4, 8], **JPAXOS}, **options)
+    hosts.ran.clear()
+    change_planner(monkeypatch)
+    assert tune.run("real_hosts", {"window": [4, 8], **JPAXOS}, **options) == 0
+    assert not hosts.ran
+
+
+def test_a_new_rate_is_the_only_new_run(hosts, monkeypatch) -> None:
+    hosts.run(**ONE_RATE)
+    change_planner(monkeypatch)
+    hosts.run(**JPAXOS, arrival_rate_rps=[1000, 2000])
+    assert {config.arrival_rate_rps for config in hosts.ran} == {2000}
+
+
+def test_an_interrupted_curve_ends_like_an_uninterrupted_one(hosts, tmp_path) -> None:
+    whole = set(hosts.run(**JPAXOS).runs["run_id"])
+    hosts.folder, hosts.behave = tmp_path / "interrupted", interrupted_at("rate", 3)
+    with pytest.raises(KeyboardInterrupt):
+        hosts.run(**JPAXOS)
+    assert set(hosts.run(**JPAXOS).runs["run_id"]) == whole
+    assert len(hosts.ran) == 2
+
+
+def test_a_retried_trial_that_raises_the_peak_gets_its_own_runs(hosts, tmp_path) -> None:
+    whole = set(hosts.run(**ONE_RATE).runs["run_id"])
+    hosts.folder = tmp_path / "failed"
+    hosts.behave = lambda config: (
+        RunResult.failed("lost") if len(hosts.ran) == 2 else served(config)
+    )
+    hosts.run(**ONE_RATE)
+    earlier = store.all_runs(hosts.folder).assign(started_at="2020-01-01T00:00:00+00:00")
+    earlier.to_parquet(hosts.folder / store.RUNS_FILE)
+    hosts.behave = served
+    assert set(hosts.run(**ONE_RATE).runs["run_id"]) == whole
+    assert set(paxoscope.runs(hosts.folder)["run_id"]) == whole
+
+
+def test_a_job_and_its_fetched_copy_know_what_is_settled(hosts, monkeypatch, tmp_path) -> None:
+    hosts.run(**JPAXOS)
+    home, job = tmp_path / "home", tmp_path / "job"
+    fetch(hosts.folder, home)
+    job.mkdir()
+    _copy_previous(load_suite(str(home / store.SUITE_FILE)), home, (), job)
+    (job / ".unfinished").touch()
+    change_planner(monkeypatch)
+    for hosts.folder in (home, job):
+        hosts.run(**JPAXOS)
+        assert not hosts.ran
+
+
+def test_a_search_with_other_settings_takes_no_stored_trial(hosts) -> None:
+    hosts.run(**ONE_RATE)
+
+    def trials(**change):
+        suite = load_suite(str(hosts.folder / store.SUITE_FILE), change)
+        (search,) = PeakPlan(suite, store.StoredRuns(hosts.folder, suite).load().answers()).searches
+        return search.trials
+
+    assert trials()
+    changes = {"window": 4, "batch_delay_ms": 0, "cores_per_host": 1, "seed": 2, "replicas": 5}
+    assert not any(trials(**{key: value}) for key, value in changes.items())
+
+
+@pytest.mark.parametrize(
+    ("stored_loads", "loads"),
+    [([], {3, 40, 400}), ([3, 30, 350], {3, 30, 350}), ([350], {3, 40, 350}), ([40], {3, 40, 400})],
+)
+def test_a_stored_load_replaces_the_nearest_one(stored_loads: list[int], loads: set[int]) -> None:
+    assert prefer_stored([3, 40, 400], stored_loads) == loads
