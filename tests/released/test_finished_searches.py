@@ -48,6 +48,9 @@ def test_another_planner_runs_nothing_and_shows_the_same_table(name, monkeypatch
         assert not hosts.ran
         assert set(results.runs["run_id"]) == run_ids
         assert numbers_of(paxoscope.load(hosts.folder).table(by_load=True)).equals(table)
+        for folder in filter(Path.is_dir, hosts.folder.iterdir()):
+            if not any(folder.iterdir()):  # Otherwise the tables of a job's copy count as damaged.
+                folder.rmdir()
 
 
 def test_real_hosts_resume_by_name_without_a_run_or_a_survey(monkeypatch, tmp_path) -> None:
@@ -79,7 +82,5 @@ def test_an_unfinished_folder_gets_todays_search_on_hosts_like_its_own(
     }
     by_load = runs.groupby(["protocol", "arrival_rate_rps"])
     assert set(by_load.size()) == {2}
-    assert (by_load[["clients", "window", "batch_bytes_max", "duration_s"]].nunique() == 1).all(
-        None
-    )
+    assert by_load[["clients", "window", "duration_s"]].nunique().max(axis=None) == 1
     assert runs.groupby("protocol")["batch_bytes_max"].nunique().max() == 1

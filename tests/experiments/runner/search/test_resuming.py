@@ -6,8 +6,8 @@ import paxoscope
 from experiments.cli import tune
 from experiments.jobs.submit import _copy_previous
 from experiments.metrics.run_result import RunResult
-from experiments.runner.search.peak_search import PeakPlan
 from experiments.runner.search.peak_settings import prefer_stored
+from experiments.runner.suite_plan import searches_of
 from experiments.storage import store
 from experiments.storage.settled import SETTLED_FILE
 from experiments.suite import load_suite
@@ -123,7 +123,8 @@ def test_a_search_with_other_settings_takes_no_stored_trial(hosts) -> None:
 
     def trials(**change):
         suite = load_suite(str(hosts.folder / store.SUITE_FILE), change)
-        (search,) = PeakPlan(suite, store.StoredRuns(hosts.folder, suite).load().answers()).searches
+        answers = store.StoredRuns(hosts.folder, suite).load().answers()
+        (search,) = searches_of(suite, answers).searches
         return search.trials
 
     assert trials()
