@@ -568,8 +568,8 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
         str,
         Label("Regions"),
         Meta(
-            description="round-trip times between regions: aws-2020, aws-2021, or a table of your "
-            "own; empty = a single region"
+            description="round-trip times between regions: aws-2020, aws-2021, some of their "
+            "regions (aws-2020: oregon, tokyo), or a table of your own; empty = a single region"
         ),
     ] = ""
     jitter_ms: Annotated[

@@ -8,6 +8,7 @@ import tomli_w
 from msgspec.inspect import LiteralType, StrType
 
 from actors.host_limits.profiles import NONE
+from actors.protocols.clients import regions
 from actors.protocols.config import Config, HostLimits, WorkloadConfig
 from actors.protocols.registry import PROTOCOLS
 from docs.generator.markdown import code, facts, sentence, table
@@ -63,6 +64,9 @@ def _setting(key: str) -> Iterator[str]:
         yield table(
             ("protocol", "meaning"), ((code(n), sentence(e.description)) for n, e in built_in)
         )
+    if key == "regions":
+        rows = ((code(name), code(*regions.parse(name).names)) for name in regions.TABLES)
+        yield table(("preset", "regions"), rows)
     if key == "protocol_options":
         yield table(("option", "protocols", "default", "meaning"), _options())
 

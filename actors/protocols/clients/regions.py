@@ -1,8 +1,12 @@
 """Regions: where hosts and client actors are, and how long messages take between them.
 
-The setting `regions` names a table of round trips, or is one of your own: "paris tokyo 220, paris
-ohio 90, tokyo ohio 150", in ms, for each pair of regions. Host i and client actor i are in region
-i, and the next one after the last region is in the first again.
+The setting `regions` has one of three forms:
+
+- A preset: "aws-2020".
+- Some regions of a preset, in the given order: "aws-2020: california, virginia, oregon".
+- A round trip in ms for each pair of regions: "paris tokyo 220, paris ohio 90, tokyo ohio 150".
+
+Hosts and client actors are assigned to the regions round-robin: number i is in region i.
 """
 
 import re
@@ -23,7 +27,7 @@ TABLES = {
     "california sao-paulo 173.2, singapore canada 206.0, singapore sao-paulo 321.1, "
     "canada sao-paulo 124.3",
 }
-"""Named tables."""
+"""The presets: a table of round trips for each name."""
 
 ROUND_TRIP_MS_MAX = 10_000
 
@@ -73,6 +77,10 @@ def parse(text: str) -> Regions:
     Spaces, commas, semicolons and new lines separate the words of a table in any way.
     """
     rest = TABLES.get(find_name(text, TABLES), plain(text).replace('"', "")).strip(_SEPARATORS)
+    label, _, picked = rest.partition(":")
+    # The name of a region in a table may have a colon, too.
+    if (preset := find_name(label, TABLES)) in TABLES and not _ROUND_TRIP.match(rest):
+        return _pick(preset, picked)
     if not rest:
         return Regions([""], {})
     round_trips: dict[frozenset[str], float] = {}
@@ -102,8 +110,30 @@ def parse(text: str) -> Regions:
     return Regions([*names], round_trips)
 
 
+def _pick(preset: str, picked: str) -> Regions:
+    """Return the regions of a preset that a text lists between commas. Raise ValueError."""
+    whole = parse(preset)
+    names = [find_name(item.strip(), whole.names) for item in picked.split(",") if item.strip()]
+    known = f"it has {', '.join(whole.names)}"
+    for name in names:
+        if name not in whole.names:
+            raise ValueError(f"{preset} has no region {name!r}; {known}")
+        if names.count(name) > 1:
+            raise ValueError(f"{name} is chosen twice")
+    if len(names) < 2:
+        raise ValueError(f"must pick at least two regions of {preset}; {known}")
+    round_trips_ms = {
+        frozenset(pair): 2 * whole.delay_ms(*map(whole.names.index, pair))
+        for pair in combinations(names, 2)
+    }
+    return Regions(names, round_trips_ms)
+
+
 def normal_form(text: str) -> str:
-    """Return the same regions in the spelling that identifies them; raise ValueError."""
+    """Return the same regions in the spelling that identifies them; raise ValueError.
+
+    A whole preset keeps its name. Any other form becomes a table of round trips.
+    """
     if (name := find_name(text, TABLES)) in TABLES:
         return name
     regions = parse(text)

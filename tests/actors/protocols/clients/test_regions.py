@@ -1,5 +1,7 @@
 """Regions: delays between hosts and clients, and their effect on latency."""
 
+from pathlib import Path
+
 import pytest
 
 from actors.protocols.clients.regions import TABLES, normal_form, parse
@@ -112,3 +114,34 @@ def test_latencies_match_the_round_trips_between_regions(replicas: int) -> None:
         stable = quorum([path_ms(origin, host, 0) for host in hosts])
         executed = quorum([max(path_ms(0, host, origin), path_ms(0, origin)) for host in hosts])
         assert measured == pytest.approx(path_ms(client, origin, client) + stable + executed, abs=3)
+
+
+@pytest.mark.parametrize(
+    "text", ["aws-2020: california, virginia, oregon", "AWS 2020 :California,VIRGINIA, oregon,"]
+)
+def test_regions_are_picked_from_a_preset_in_the_given_order(text: str) -> None:
+    table = "california virginia 59.9, california oregon 21.1, virginia oregon 72.5"
+    assert normal_form(text) == table
+
+
+@pytest.mark.parametrize("picked", ["paris, ireland", "ireland", "irland, california"])
+@pytest.mark.parametrize("preset", TABLES)
+def test_a_wrong_pick_lists_the_regions_of_the_preset(preset: str, picked: str) -> None:
+    with pytest.raises(ValueError, match=", ".join(parse(preset).names)):
+        parse(f"{preset}: {picked}")
+
+
+def test_a_region_is_picked_only_once() -> None:
+    with pytest.raises(ValueError, match="tokyo is chosen twice"):
+        parse("aws-2020: tokyo, oregon, Tokyo")
+
+
+def test_a_table_may_name_a_region_like_a_preset() -> None:
+    assert normal_form("aws-2020: tokyo 20") == "aws-2020: tokyo 20"
+
+
+@pytest.mark.parametrize("page", ["guides/regions.md", "reference/settings.md"])
+@pytest.mark.parametrize("preset", TABLES)
+def test_the_manual_lists_the_regions_of_each_preset(preset: str, page: str) -> None:
+    text = (Path(__file__).parents[4] / "docs" / page).read_text()
+    assert ", ".join(f"`{name}`" for name in parse(preset).names) in text
