@@ -12,8 +12,8 @@ AS_UPLINK = "uplink"
 
 
 def is_tie(key: str, value: object) -> bool:
-    """Return whether a setting of a suite ties the downlink to the uplink."""
-    return key == DOWNLINK and value == AS_UPLINK
+    """Return whether a setting of a suite ties the downlink to the uplink, in any letter case."""
+    return key == DOWNLINK and str(value).lower() == AS_UPLINK
 
 
 def with_tied_downlink(settings: Mapping[str, Any]) -> dict[str, Any]:

@@ -42,6 +42,7 @@ from experiments.suite.run_config import (
     Value,
     check_setting,
     first_conflict,
+    is_value_of,
     obstacle_to_peak,
     one_of,
     setting_unit,
@@ -170,8 +171,8 @@ def parse(document: dict[str, Any], overrides: Overrides | Sequence[str] = ()) -
         top_level["load"] = ""
 
     # The value "auto" leaves a setting to its default, or to the search for the peak throughput. So
-    # it removes the setting from the suite and from all its cases. `KINDS` has all known settings.
-    auto_keys = {key for key, value in settings.items() if value == AUTO and key in KINDS}
+    # it removes the setting from the suite and from all its cases.
+    auto_keys = {key for key, value in settings.items() if is_auto(key, value)}
     settings = without_keys(auto_keys, settings)
     cases = {name: without_keys(auto_keys, case) for name, case in cases.items()}
     overridden_keys -= auto_keys
@@ -201,7 +202,19 @@ def replaced_load_key(overrides: Mapping[str, object]) -> Literal["load", "clien
     """Return `load` or `clients` if an override of the other replaces it. Both choose the load."""
     if overrides.get("load"):
         return "" if "clients" in overrides else "clients"
-    return "" if overrides.get("clients", AUTO) in ("", AUTO) else "load"
+    clients = overrides.get("clients", "")
+    return "" if clients == "" or is_auto("clients", clients) else "load"
+
+
+def is_auto(key: str, value: object) -> bool:
+    """Return whether the value of a setting is the keyword "auto", in any letter case.
+
+    With capitals, it is the keyword only if the setting has no such value: "AUTO" may be the name
+    of a user's case, trace or protocol.
+    """
+    if key not in KINDS or not isinstance(value, str) or value.lower() != AUTO:
+        return False
+    return value == AUTO or not is_value_of(key, value)
 
 
 def _check_axes(settings: Mapping[str, Any]) -> dict[str, list[Value]]:
@@ -323,7 +336,9 @@ _TOP_LEVEL_KEYS: Mapping[str, _TopLevelKey] = {
 """The keys at the top of a suite file. `Suite` has their defaults."""
 
 
-_TEXTS = ("name", "description", "subject", "measure", "percentile", "load")
+_FREE_TEXTS = ("name", "description")
+_KEYWORDS = ("subject", "measure", "percentile", "load")
+"""The top-level keys whose value is one of a few words, in any letter case."""
 
 
 def _read_top_level(document: dict[str, Any]) -> dict[str, Any]:
@@ -354,7 +369,9 @@ def check_top_level_value(key: str, value: Any) -> Any:
     try:
         if isinstance(value, str) and accepted.type is bool:
             return msgspec.convert(value.lower(), bool, strict=False)
-        if isinstance(value, str) and key not in _TEXTS:
+        if isinstance(value, str) and key in _KEYWORDS:
+            return msgspec.convert(value.lower(), accepted.type)
+        if isinstance(value, str) and key not in _FREE_TEXTS:
             value = parse_number(value, setting_unit(key))
         return msgspec.convert(value, accepted.type)
     except ValueError as error:

@@ -16,7 +16,7 @@ _log = logging.getLogger(__name__)
 
 VALUES_MAX = 10_000
 
-_RANGE = re.compile(r"(?P<first>.+?)\.\.(?P<last>[^:.][^:]*)(?::\s*(?P<times>[x*])?(?P<step>.+))?")
+_RANGE = re.compile(r"(?P<first>.+?)\.\.(?P<last>[^:.][^:]*)(?::\s*(?P<times>[xX*])?(?P<step>.+))?")
 _FORMS = "must be a range such as 3..7, 3..11:2 or 1..1024:x4"
 _ROUNDING = 1e-9
 """The rounding tolerance at the end of a range, in steps."""

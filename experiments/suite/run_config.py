@@ -12,11 +12,11 @@ import math
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
-from typing import Annotated, Any, Literal
+from typing import Annotated, Any, Literal, cast
 
 import msgspec
 from msgspec import Meta
-from msgspec.inspect import FloatType, IntType, LiteralType, Metadata, StructType, type_info
+from msgspec.inspect import FloatType, IntType, LiteralType, Metadata, StructType, Type, type_info
 
 from actors.cluster import node_selector
 from actors.faults import schedule, validation
@@ -284,10 +284,15 @@ def digest_own_files(config: RunConfig) -> str:
 
 # --- Single values ------------------------------------------------------------------------------
 
+
+def _without_metadata(kind: Type) -> Type:
+    return kind.type if isinstance(kind, Metadata) else kind
+
+
 _CONFIG = type_info(RunConfig)
 assert isinstance(_CONFIG, StructType)
 KINDS = {
-    field.name: field.type.type if isinstance(field.type, Metadata) else field.type
+    field.name: _without_metadata(field.type)
     for field in _CONFIG.fields
     if field.name not in SET_BY_PAXOSCOPE
 }
@@ -350,8 +355,8 @@ _VALUES_OF_LABELS: Mapping[str, Mapping[str, Value]] = {
 
 def _parse_written_value(key: str, value: object) -> object:
     """Return a number or a name for what people write instead, such as 1,000 or 20 ms."""
-    if isinstance(value, str) and value in _VALUES_OF_LABELS.get(key, {}):
-        return _VALUES_OF_LABELS[key][value]
+    if isinstance(value, str) and value.lower() in _VALUES_OF_LABELS.get(key, {}):
+        return _VALUES_OF_LABELS[key][value.lower()]
     if key == "hosts_down" and type(value) is int:  # A single host.
         return str(value)
     match KINDS[key], value:
@@ -385,7 +390,7 @@ def _normal_form(key: str, value: Value) -> Value:
         case _ if plain(value).strip().lower() in ("", "none"):  # As `format_value` shows it.
             value = ""
         case "protocol_options":
-            value = " ".join(sorted(re.sub(r"\s*=\s*", "=", plain(value)).split()))
+            value = _normal_options(value)
         case "regions":
             value = regions.normal_form(region_file.expand(value))
         case "kv_trace":
@@ -404,9 +409,26 @@ def _normal_form(key: str, value: Value) -> Value:
     return value
 
 
+def _normal_options(text: str) -> str:
+    """Return the pairs `name=value` of `protocol_options`, sorted, with keywords in lower case.
+
+    The keywords are the fixed choices of built-in protocols, as in `elections=helped`. Any other
+    pair keeps its letter case, because it may name a file.
+    """
+    keywords = {
+        f"{option.name}={choice}"
+        for protocol in PROTOCOLS.built_in().values()
+        for option in cast(StructType, type_info(protocol.options)).fields
+        if isinstance(kind := _without_metadata(option.type), LiteralType)
+        for choice in kind.values
+    }
+    pairs = re.sub(r"\s*=\s*", "=", plain(text)).split()
+    return " ".join(sorted(pair.lower() if pair.lower() in keywords else pair for pair in pairs))
+
+
 def _normal_hosts(text: str) -> str:
     """Return the numbers of some hosts in their order, between spaces; raise ValueError."""
-    numbers = re.sub(r"^hosts? (?=\d)|,| and ", " ", plain(text)).split()
+    numbers = re.sub(r"^hosts? (?=\d)|,| and ", " ", plain(text).lower()).split()
     if not all(number.isdecimal() for number in numbers):
         raise ValueError("must be host numbers from 0, such as 3 4")
     return " ".join(map(str, sorted({int(number) for number in numbers})))
@@ -433,16 +455,16 @@ def _how_to_sweep(key: str, value: object) -> str:
     if not isinstance(value, str) or may_contain_commas:
         return ""
     hints = []
-    if re.fullmatch(r"\d+,\d+\D*", value) and _is_valid(key, value.replace(",", ".")):
+    if re.fullmatch(r"\d+,\d+\D*", value) and is_value_of(key, value.replace(",", ".")):
         hints.append(f"; for one value, write {value.replace(',', '.')}")
     written, items = as_sweep(value)
-    if items and all(_is_valid(key, item) for item in items):
+    if items and all(is_value_of(key, item) for item in items):
         hints.append(f"; to run several values, write {written}")
     return "".join(hints)
 
 
-def _is_valid(key: str, text: str) -> bool:
-    """Return whether a text without commas is a value of a setting."""
+def is_value_of(key: str, text: str) -> bool:
+    """Return whether a text is a valid value of a setting."""
     with suppress(ValueError):
         read_setting(key, text)
         return True

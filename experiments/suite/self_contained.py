@@ -20,7 +20,7 @@ from actors.services.registry import SERVICES
 from actors.systems.registry import SYSTEMS
 from experiments.errors import InputError
 from experiments.suite import profile_file, region_file, ycsb_file
-from experiments.suite.links import is_tie
+from experiments.suite.links import AS_UPLINK, is_tie
 from experiments.suite.run_config import IMPLIED, KINDS, Value, read_setting
 
 _ONLY_IN_A_TERMINAL = "may name a file, a program or code, which only a terminal accepts"
@@ -35,7 +35,7 @@ def read_self_contained(key: str, value: Value) -> Value:
     Raise ValueError, which says what would be right without naming the setting or the value.
     """
     if is_tie(key, value):
-        return value
+        return AS_UPLINK
     if not isinstance(KINDS[key], StrType):
         return read_setting(key, value)
     _check_text(key, str(value))

@@ -109,7 +109,7 @@ def read_entry(key: str, entry: Entry) -> list[Value]:
         return _read_load(str(entry))
     key = setting_of(key)
     items = _split(key, entry) if isinstance(entry, str) else list(entry)
-    if items == [AUTO]:
+    if [item.lower() for item in items] == [AUTO]:
         return []
     if key == run_on.BACKEND:
         items = run_on.backends_of(items)

@@ -23,6 +23,7 @@ from experiments.suite.run_config import RunConfig, Value
         ("clients", "1k 2k", [1000, 2000]),
         ("clients", "", []),
         ("clients", "auto", []),
+        ("clients", "Auto", []),
         ("replicas", "3,5", [3, 5]),
         ("replicas", "3 5 7", [3, 5, 7]),
         ("request_bytes", "1kB 2kB", [1000, 2000]),
