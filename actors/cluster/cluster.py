@@ -35,6 +35,7 @@ from actors.cluster.slow_hosts import SetNodeSpeeds, SlowHosts, refuse_real_spee
 from actors.cluster.telemetry import POLL_INTERVAL_S, LiveMetrics
 from actors.faults.schedule import LOAD_HAS_ENDED, FaultSchedule
 from actors.faults.tolerance import NEVER_RECOVERED, excess_of_crashes
+from actors.host_limits.queue_overflow import queue_conflict
 from actors.host_limits.timeouts import timeout_conflict
 from actors.protocols.clients.answer_log import Answers
 from actors.protocols.clients.client_pool import client_range, drain_timeout_s
@@ -309,7 +310,7 @@ class Cluster:
         for client, is_answered in answered.items():
             if not is_answered:
                 reason = f"{client} still has outstanding requests after the run"
-                if conflict := timeout_conflict(self._config):
+                if conflict := timeout_conflict(self._config) or queue_conflict(self._config):
                     reason += f"; {conflict}"
                 raise ClusterError(f"{NEVER_RECOVERED}: {await self._excess() or reason}")
 

@@ -13,6 +13,7 @@ import numpy as np
 
 from actors.faults.schedule import LOAD_HAS_ENDED, EventRow, FaultSchedule
 from actors.faults.tolerance import NEVER_RECOVERED, excess_of_crashes
+from actors.host_limits.queue_overflow import queue_conflict
 from actors.host_limits.timeouts import timeout_conflict
 from actors.protocols.clients.client_pool import drain_timeout_s
 from actors.protocols.clients.latency_histogram import LatencyTable
@@ -158,6 +159,8 @@ def _settle(system: System, *, has_faults: bool) -> None:
         reason += f"; {conflict}: raise it"
     elif not has_faults and system.statuses[0].view:  # A view change, although nothing failed.
         reason += "; overloaded leaders were falsely suspected: set suspect_timeout_ms=8000"
+    if system.outstanding and not excess and (overflow := queue_conflict(config)):
+        reason += f"; {overflow}"
     raise SimulationError(reason)
 
 

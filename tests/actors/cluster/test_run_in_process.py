@@ -196,6 +196,17 @@ def test_a_run_fails_if_requests_stay_unanswered_after_the_faults(
 
 
 @pytest.mark.system
+def test_a_run_whose_requests_overflow_a_send_queue_names_its_size(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(run_actors, "drain_timeout_s", lambda _: 0.0)
+    monkeypatch.setattr("actors.cluster.cluster.drain_timeout_s", lambda _: 0.1)
+    large = WorkloadConfig(clients=100, request_bytes=100_000, queue_bytes_max=1 << 20)
+    with pytest.raises(ClusterError, match=r"queue_bytes_max.*--set clients=\d+"):
+        run(large)
+
+
+@pytest.mark.system
 def test_the_window_and_its_faults_wait_until_the_store_is_loaded() -> None:
     config = WorkloadConfig(clients=20, client_actors=2, service="kv", kv_writes="put", kv_keys=500)
     metrics, _ = run(config, "0.1 suspect replica 1")
