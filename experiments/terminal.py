@@ -73,6 +73,13 @@ class Terminal(Console):
             yield segment._replace(text=visible(segment.text)) if is_text else segment
 
 
+def note(*sentences: str) -> None:
+    """Print remarks about the user's input to standard error, one line each."""
+    console = Terminal(stderr=True, highlight=False, soft_wrap=True)
+    for sentence in sentences:
+        console.print(f"note: {sentence}.", style="yellow")
+
+
 PlainColumn = partial(TextColumn, markup=False)
 """A column of a progress bar, without markup."""
 

@@ -8,10 +8,11 @@ from actors.operating_system import expand_home
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.verdict.history_verdict import HistoryVerdict
 from experiments.errors import ArgumentError
+from experiments.extras.checking.case_options import remarks_on_scenario
 from experiments.extras.checking.judging import FailedCas, judge_file
 from experiments.extras.checking.seeds import CheckResult, check_seeds
 from experiments.signals import signals_as_exceptions, with_hint
-from experiments.terminal import Terminal
+from experiments.terminal import Terminal, note
 
 
 def check(
@@ -53,6 +54,7 @@ def check(
     names = [PROTOCOLS.name_of(fspath(protocol)) for protocol in protocols]
     sizes = _whole_numbers("replicas", replicas)
     numbers = _whole_numbers("seeds", seeds)
+    note(*remarks_on_scenario(names, faults, "faults="))
     result = CheckResult()
     console = Terminal(stderr=True, highlight=False)
     with signals_as_exceptions(), with_hint(lambda: repr(result)):

@@ -12,8 +12,8 @@ from experiments.extras.advice.question import Question
 from experiments.extras.calibration import calibrate as calibration
 from experiments.extras.calibration.calibration_file import Calibration
 from experiments.signals import signals_as_exceptions
-from experiments.suite.overrides import Setting, from_python
-from experiments.terminal import Terminal
+from experiments.suite.overrides import Setting, from_python, remarks_on_python
+from experiments.terminal import Terminal, note
 from paxoscope._results import Results
 
 
@@ -98,7 +98,9 @@ def advise(
         "delay_ms": delay_ms,
     }
     plain = from_python({key: value for key, value in given.items() if value is not None})
-    question = Question.of({**plain, "one_order": one_order}, from_python(settings))
+    further = from_python(settings)
+    note(*remarks_on_python({**plain, **further}))
+    question = Question.of({**plain, "one_order": one_order}, further)
     folder = None if out is None else expand_home(out)
     with signals_as_exceptions():
         found = simulation.advise(question, folder, command="the same call")
@@ -142,6 +144,8 @@ def calibrate(
         >>> fit = paxoscope.calibrate("results/etcd_peaks")  # doctest: +SKIP
         >>> results = paxoscope.run("mine.toml", profile=fit.profile)  # doctest: +SKIP
     """
+    asked = from_python(settings)
+    note(*remarks_on_python(asked))
     with signals_as_exceptions():
         found = calibration.calibrate(
             results.folder if isinstance(results, Results) else expand_home(results),
@@ -149,7 +153,7 @@ def calibrate(
             system=system,
             like=like,
             hold_out=from_python(hold_out or {}),
-            asked=from_python(settings),
+            asked=asked,
             console=Terminal(stderr=True, highlight=False),
         )
     folder_report.write(Path(found.folder))

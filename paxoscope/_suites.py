@@ -15,9 +15,10 @@ from experiments.runner.suite_run import run_suite
 from experiments.signals import signals_as_exceptions
 from experiments.storage import store
 from experiments.storage.completeness import is_finished
-from experiments.suite.overrides import Setting, from_python
+from experiments.suite.overrides import Setting, from_python, remarks_on_python
 from experiments.suite.parsing import suite_of_settings
-from experiments.terminal import Terminal
+from experiments.suite.unused import unused_arguments
+from experiments.terminal import Terminal, note
 from paxoscope._results import Results
 
 
@@ -33,7 +34,7 @@ def run(
     """Run a suite, and return its results.
 
     Runs already in the result folder are not repeated, so the same call resumes an interrupted
-    sweep. Progress is printed to standard error.
+    sweep. Progress and notes, such as on an ignored argument, are printed to standard error.
 
     Args:
         suite: The name of a built-in suite, such as `"demo"`, or the path of a TOML file.
@@ -70,6 +71,7 @@ def run(
     if "suite" in settings:
         raise ArgumentError("suite", settings["suite"], "must come first, without its keyword")
     overrides = from_python(settings)
+    note(*remarks_on_python(overrides))
     console = Terminal(stderr=True, highlight=False)
     # After an interruption, the user is shown this very call, which resumes the suite.
     given = {**overrides, "out": out and fspath(out), "address": address, "parallel": parallel}
@@ -79,6 +81,7 @@ def run(
     with signals_as_exceptions():
         source = suite_of_settings(overrides) if suite is None else fspath(suite)
         sweep = prepare_sweep(source, None if out is None else expand_home(out), console, overrides)
+        note(*unused_arguments(sweep.suite, overrides, parallel))
         path_or_name = fspath(suite or sweep.folder / store.SUITE_FILE)
         words = ["run", path_or_name, "--out", str(sweep.folder)]
         words += [

@@ -439,7 +439,7 @@ def check(
     """Check safety and liveness by deterministic simulation testing."""
     from actors.checker.scenarios import Case
     from experiments.cli import check as command
-    from experiments.extras.checking.case_options import parse_without
+    from experiments.extras.checking.case_options import parse_without, remarks_on_scenario
     from experiments.extras.checking.seeds import scenario_of
 
     given = options.typed(context)
@@ -447,8 +447,7 @@ def check(
     if mutants:
         options.refuse(given - {"mutants", "address"}, "cannot be combined with --mutants")
         return command.test_mutants(address)
-    for remark in command.remarks_on_scenario(protocol or [], faults):
-        options.note(remark)
+    options.note(*remarks_on_scenario(protocol or [], faults, "--faults "))
     if seed is None:
         options.refuse(given & {"trace", "without", "requests"}, "needs --seed")
         seed_range = command.parse_seeds(seeds)

@@ -10,18 +10,16 @@ The command has three modes:
 
 import time
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
 from rich.table import Table
 from rich.text import Text
 
 from actors.checker.mutant import DetectedMutant, find_failing_seed
 from actors.checker.mutants import MUTANTS
-from actors.checker.nemesis import CATALOGUE
 from actors.checker.scenarios import Case, Outcome, run_case
 from actors.checker.violations import Severity, checker_of, proof_of, severity
-from actors.notation.formatting import counted, listed
-from actors.protocols.registry import PROTOCOLS, replicated_protocols
+from actors.notation.formatting import counted
 from actors.simulation.trace import Event
 from experiments.errors import EXIT_FAILED, ArgumentError
 from experiments.extras.checking import case_options, workers
@@ -56,31 +54,6 @@ def parse_seeds(text: str) -> range:
         expected = f"must be A..B with 0 <= A <= B <= {SEED_MAX}, such as 1..1000"
         raise ArgumentError("seeds", text, expected)
     return seeds
-
-
-def remarks_on_scenario(protocols: Sequence[str], scenario: str) -> Iterator[str]:
-    """Yield a sentence for each way in which protocols cannot do what a scenario is meant to test.
-
-    Empty `protocols` means all built-in protocols. Raise InputError for an unknown name.
-    """
-    case_options.check_names(protocols, (), scenario)
-    if scenario not in CATALOGUE:
-        return
-    declared = CATALOGUE[scenario]
-    found = {name: PROTOCOLS.find(name) for name in protocols or replicated_protocols()}
-    if unsuited := [name for name, protocol in found.items() if not declared.applies_to(protocol)]:
-        yield (
-            f"--faults {scenario} targets protocols other than {listed(unsuited)}. "
-            "Its faults are injected, but the mechanism that they target is not tested"
-        )
-    crash_model = declared.settings.get("crash_model")
-    if isinstance(crash_model, str):  # Each case draws from a tuple.
-        lacking = [name for name, each in found.items() if crash_model not in each.crash_models]
-        if lacking:
-            yield (
-                f"--faults {scenario} needs crash_model={crash_model}. "
-                f"For {listed(lacking)}, the strongest supported crash model is used instead"
-            )
 
 
 # --- Many seeds ---------------------------------------------------------------------------------

@@ -19,7 +19,7 @@ from actors.notation import spelling
 from actors.notation.quantities import Number
 from actors.operating_system import expand_home
 from experiments.errors import InputError
-from experiments.terminal import Terminal
+from experiments.terminal import note as note  # noqa: PLC0414 # Commands call `options.note`.
 
 if TYPE_CHECKING:
     from experiments.suite import Suite
@@ -60,10 +60,9 @@ def quantity(
 
 def note_thousands(text: str) -> None:
     """Note how a number such as 64,128 is read, which may be meant as a list or as a fraction."""
-    from experiments.suite.value_lists import without_thousands
+    from experiments.suite.value_lists import remarks_on_number
 
-    if spelling.is_number(text) and (number := without_thousands(text)) != text:
-        note(f"{text} is read as one value, {number}")
+    note(*remarks_on_number(text))
 
 
 def argument(metavar: str, description: str) -> Any:
@@ -115,24 +114,9 @@ def note_replaced(settings: "Overrides", **options: tuple[str, object]) -> None:
 
 def note_unused(suite: "Suite", settings: "Overrides", parallel: int | None = None) -> None:
     """Note the overrides, and the option `--parallel`, that have no effect on a suite."""
-    if "repeats_max" in settings and not suite.precision:
-        note("--set repeats_max is ignored, because the suite has no precision")
-    if "peak" in settings and suite.load:
-        note("peak is ignored, because load = auto always finds the peaks")
-    if "reference_rate_rps" in settings and not suite.load:
-        note("--set reference_rate_rps is ignored, because the suite has no load = auto")
-    if suite.p99_limit_ms and not suite.load:
-        note("p99_limit_ms is ignored, because the suite has no load = auto")
-    if "loads_below_peak" in settings and suite.load:
-        note("--set loads_below_peak is ignored, because load = auto measures request rates")
-    elif "loads_below_peak" in settings and not suite.peak:
-        note("--set loads_below_peak is ignored, because there is no peak search")
-    elif "loads_below_peak" in settings and all("clients" in given for _, given in suite.asked()):
-        note("--set loads_below_peak is ignored, because the suite sets its clients")
-    if suite.subject and suite.subject not in suite.varying_settings:
-        note(f"subject = {suite.subject} is ignored, because the suite has no such axis")
-    if parallel and all(point.backend != "simulation" for point in suite.points()):
-        note("--parallel is ignored, because no run is simulated. Ray runs execute one at a time")
+    from experiments.suite.unused import unused_arguments
+
+    note(*unused_arguments(suite, settings, parallel, "--parallel"))
 
 
 def refuse_settings(settings: "Overrides", keys: Collection[str], reason: str) -> None:
@@ -181,12 +165,6 @@ def typed(context: typer.Context) -> set[str]:
         if source and source.name == "COMMANDLINE":
             names.add(parameter.opts[0].removeprefix("--"))
     return names
-
-
-def note(sentence: str) -> None:
-    """Print a remark about the command line to standard error."""
-    console = Terminal(stderr=True, highlight=False, soft_wrap=True)
-    console.print(f"note: {sentence}.", style="yellow")
 
 
 def refuse(options: set[str], reason: str) -> None:

@@ -2,7 +2,8 @@
 
 `from_python` reads them from keyword arguments, and `from_texts` from `--set key=value` on the
 command line. Both only choose the type of a value, for which `KINDS` has the type of each setting.
-The values are checked later, with the suite. `remarks` says how doubtful texts were read.
+The values are checked later, with the suite. `remarks` and `remarks_on_python` say how doubtful
+texts were read.
 """
 
 import math
@@ -99,6 +100,14 @@ def remarks(texts: Iterable[str]) -> Iterator[str]:
                 f"{key}={value} is read as one value, {number}. "
                 f"To run several, write them in brackets: '{key}=[{_as_several(value)}]'"
             )
+
+
+def remarks_on_python(overrides: Overrides) -> Iterator[str]:
+    """Yield how each text from Python is read that may mean something else, such as "64,128"."""
+    for key, value in overrides.items():
+        is_text_setting = isinstance(KINDS.get(key), StrType) or key in ("name", "description")
+        if isinstance(value, str) and not is_text_setting:
+            yield from (f"{key} = {remark}" for remark in value_lists.remarks_on_number(value))
 
 
 def _as_several(number: str) -> str:

@@ -12,12 +12,12 @@ Any other such list is refused, and the error shows how to write each of its rea
 """
 
 import re
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from enum import Enum, auto
 from itertools import pairwise
 from typing import NamedTuple
 
-from actors.notation.spelling import format_number, parse_number, plain
+from actors.notation.spelling import format_number, is_number, parse_number, plain
 from experiments.suite.run_config import Value
 
 TEXT_SEPARATOR = "|"
@@ -204,6 +204,12 @@ def _two_readings(as_few: Sequence[str], as_many: Sequence[str]) -> str:
 def without_thousands(number: str) -> str:
     """Return a number without the signs that separate its thousands."""
     return re.sub(r"(?<=\d)[, ](?=\d)", "", number)
+
+
+def remarks_on_number(text: str) -> Iterator[str]:
+    """Yield how a number such as 64,128 is read, which may be meant as a list or as a fraction."""
+    if is_number(text) and (number := without_thousands(text)) != text:
+        yield f"{text} is read as one value, {number}"
 
 
 def _is_ordered(items: Sequence[str], unit: str) -> bool:

@@ -5,15 +5,17 @@ the options of `paxoscope check`, or in a link to the playground.
 """
 
 import shlex
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Annotated
 from urllib.parse import urlencode
 
 import msgspec
 from msgspec import Meta
 
+from actors.checker.nemesis import CATALOGUE
 from actors.checker.scenarios import REQUESTS, SCENARIOS, Case, Outcome, run_case
 from actors.checker.specifications import find_monitor
+from actors.notation.formatting import listed
 from actors.protocols.registry import PROTOCOLS, replicated_protocols
 from actors.systems.registry import is_system
 from experiments.errors import ArgumentError, InputError
@@ -30,6 +32,32 @@ def parse_without(text: str) -> frozenset[int]:
         return frozenset(int(number) for number in text.split(",") if number)
     except ValueError as error:
         raise ArgumentError("without", text, "must be fault numbers, such as 0,3") from error
+
+
+def remarks_on_scenario(protocols: Sequence[str], scenario: str, option: str) -> Iterator[str]:
+    """Yield a sentence for each way in which protocols cannot do what a scenario is meant to test.
+
+    Empty `protocols` means all built-in protocols. `option` is what the user writes before the
+    scenario, such as "--faults ". Raise InputError for an unknown name.
+    """
+    check_names(protocols, (), scenario)
+    if scenario not in CATALOGUE:
+        return
+    declared = CATALOGUE[scenario]
+    found = {name: PROTOCOLS.find(name) for name in protocols or replicated_protocols()}
+    if unsuited := [name for name, protocol in found.items() if not declared.applies_to(protocol)]:
+        yield (
+            f"{option}{scenario} targets protocols other than {listed(unsuited)}. "
+            "Its faults are injected, but the mechanism that they target is not tested"
+        )
+    crash_model = declared.settings.get("crash_model")
+    if isinstance(crash_model, str):  # Each case draws from a tuple.
+        lacking = [name for name, each in found.items() if crash_model not in each.crash_models]
+        if lacking:
+            yield (
+                f"{option}{scenario} needs crash_model={crash_model}. "
+                f"For {listed(lacking)}, the strongest supported crash model is used instead"
+            )
 
 
 def check_protocols(protocols: Iterable[str]) -> None:
