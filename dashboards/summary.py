@@ -109,14 +109,14 @@ def _fact(table: ComparisonTable, names: Names, row: Row) -> Fact:
     value = f"{cell_text(row.cell(measure))} {MEASURES[measure].unit}"
     text = ""
     if row.baseline and (ratio := table.against_protocol(row)) and ratio.has_number:
-        baseline = names.contender(row.baseline.contender)
+        baseline = names.in_sentence(row.baseline.contender)
         name = numbers.measure_name(measure)
         text = f"That is {numbers.ratio_text(ratio)} the {name} of {baseline}."
     # Runs have the values that a search has chosen, and no region of their own.
     point: Mapping[str, Any] = row.highest
     settings = {key: point[key] for key in row.settings if key != REGION}
     settings["protocol"] = Variant.named(row.protocol).protocol
-    return Fact(", ".join([names.contender(row.contender), *phrases]), value, text, settings)
+    return Fact(", ".join([names.in_sentence(row.contender), *phrases]), value, text, settings)
 
 
 def _best_row(table: ComparisonTable, facts: Sequence[Fact]) -> str:

@@ -70,7 +70,7 @@ class _Writer:
     def speedup(self, form: Speedup) -> str:
         (row, ratio), *others = form.ends
         verb = "reaches" if self._measure == THROUGHPUT else "has"
-        baseline = self._names.contender(self._table.contenders[0])
+        baseline = self._names.in_sentence(self._table.contenders[0])
         what = f"{self._ratio(ratio)} the {measure_name(self._measure)} of {baseline}"
         text = f"{self._protocol(row)} {verb} {what}"
         if self._subject:
@@ -183,7 +183,7 @@ class _Writer:
         return listed(f"{text} for {name}" for text, name in zip(texts, names, strict=True))
 
     def _protocol(self, row: Row) -> str:
-        return self._names.contender(row.contender)
+        return self._names.in_sentence(row.contender)
 
     def _value(self, row: Row) -> str:
         return self._names.phrase(self._subject, row.settings[self._subject])

@@ -25,8 +25,8 @@ class MapTexts:
     def answer_line(self, answer: MapAnswer) -> str:
         """Return a sentence with the range of the gain, where its ends are, and the price."""
         gain, cells = answer.gain, len(self._map.cells)
-        challenger = self.names.contender(gain.highest.row.contender)
-        baseline = self.names.contender(self._map.baseline)
+        challenger = self.names.in_sentence(gain.highest.row.contender)
+        baseline = self.names.in_sentence(self._map.baseline)
         text = f"{challenger} reaches {self._gain(gain)} the throughput of {baseline}"
         text = joined(text, self._load(THROUGHPUT)) + self._price(answer)
         if gain.cells < cells:

@@ -1,7 +1,7 @@
 """Names the protocols and the settings of the rows of one comparison table."""
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from functools import partial
+from functools import cached_property, partial
 from typing import Any
 
 from experiments.analysis.comparison_table.dimensions import letters, repeats_protocol
@@ -72,6 +72,18 @@ class Names:
         namesakes = [each for each in self._table.contenders if each[0] == contender[0]]
         return f"{name} ({own})" if own and len(namesakes) > 1 else name
 
+    def in_sentence(self, contender: Values) -> str:
+        """Return a protocol's name for a sentence, such as "Raft (1 kB requests)".
+
+        A sentence is quoted without its table, so it names the settings in which the protocols
+        differ. Otherwise their effect would pass for the protocol's. If the suite's cases stand
+        for these settings, the `contender` is enough: each case is a design that the user defined.
+        """
+        if "case" in self._table.question.contender.companions:
+            return self.contender(contender)
+        name, own = self.protocol_and_settings(contender)
+        return f"{name} ({own})" if own else name
+
     def protocol_and_settings(self, contender: Values) -> tuple[str, str]:
         """Return a protocol's name, and its protocol-specific settings."""
         protocol, *values = contender
@@ -84,7 +96,21 @@ class Names:
                 name = self.phrase(key, value)
             else:
                 own.append(self.phrase(key, value))
+        if contender in self._own_loads:
+            own.append(self.phrase(self._table.question.load, self._own_loads[contender]))
         return name, ", ".join(own)
+
+    @cached_property
+    def _own_loads(self) -> Mapping[Values, Any]:
+        """The load of each contender, if the user has given each a single one, and they differ.
+
+        The table folds the load, so no column shows this difference.
+        """
+        table, load = self._table, self._table.question.load
+        if not (table.question.has_common_loads and table.is_folded):
+            return {}
+        pairs = {(row.contender, cell(point, load)) for row in table.rows for point in row.points}
+        return dict(pairs) if len(pairs) == len(table.contenders) else {}
 
     def ratios(self, rows: Sequence[Row], measure: str = "") -> Iterator[tuple[str, RatioOf]]:
         """Yield the ratios of a measure that some rows have, each with the name of its base.
