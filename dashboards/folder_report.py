@@ -4,15 +4,20 @@
 design advice, or otherwise the results of a suite.
 """
 
+import hashlib
 from pathlib import Path
+
+import tomli_w
 
 from dashboards.advice import advice_report
 from dashboards.report import suite_report
 from dashboards.reproduction import model_reports, reproduction_report
+from experiments.analysis.last_suite import last_suite
+from experiments.analysis.sweep import Sweep
 from experiments.errors import exporting
 from experiments.extras.calibration.calibration_file import CALIBRATION_FILE
 from experiments.model.model_errors import VALIDATION_FILE
-from experiments.storage import REPORT_FILE, RUNS_FILE, replace_file
+from experiments.storage import REPORT_FILE, RUNS_FILE, read_runs, replace_file
 from experiments.storage.reproduction_files import SCORECARD
 from experiments.storage.store import result_folder
 
@@ -23,6 +28,28 @@ def write(folder: Path) -> Path:
     folder = result_folder(folder)
     path = folder / REPORT_FILE
     replace_file(path, render(folder).encode())
+    return path
+
+
+@exporting("the report")
+def write_for(sweep: Sweep) -> Path:
+    """Write the report of a sweep's runs into its folder, and return its path. Raises ResultsError.
+
+    `REPORT_FILE` always covers the whole folder, because the dashboard and scripts open it by its
+    name. It is also the sweep's report, unless another sweep has added runs or replaced the suite.
+    Then the sweep gets a further report, and beside it the suite that repeats its runs. Their name
+    is a digest of the runs and the suite, so that no other sweep overwrites them.
+    """
+    folder = sweep.folder
+    assert folder is not None
+    of_folder = write(folder)
+    run_ids, suite = sorted(sweep.all_runs["run_id"]), last_suite(folder, sweep.all_runs)
+    if (run_ids, suite) == (sorted(read_runs(folder)["run_id"]), last_suite(folder)):
+        return of_folder
+    digest = hashlib.sha256(repr((run_ids, suite)).encode()).hexdigest()[:8]
+    path, suite_file = folder / f"report-{digest}.html", f"report-{digest}.toml"
+    replace_file(folder / suite_file, tomli_w.dumps(suite).encode())
+    replace_file(path, suite_report.render_part(sweep, suite_file).encode())
     return path
 
 

@@ -20,6 +20,7 @@ from dashboards.summary import Findings, findings_of
 from experiments.analysis.comparison_table.frame import as_frame
 from experiments.analysis.estimates.estimate import ENDS
 from experiments.analysis.estimates.points import aggregate_repeats
+from experiments.analysis.last_suite import with_last_suite
 from experiments.analysis.sweep import Sweep
 from experiments.analysis.sweep_pair import SweepPair
 from experiments.analysis.warnings.result_checks import group_by_rule
@@ -46,6 +47,8 @@ class Results:
     safety or is missing, so `assert results` tests that all went well. The methods raise
     `ResultsError` if a stored table cannot be read.
 
+    Results keep their runs, whatever runs into their folder later.
+
     Example:
         >>> results = paxoscope.run("demo", backend="simulation", case="100 Mbit/s hosts",
         ...                         clients=24, duration_s=0.2)
@@ -59,7 +62,7 @@ class Results:
     def __init__(self, folder: Path, runs: pd.DataFrame, *, is_complete: bool = True) -> None:
         self.folder = folder.absolute()
         """The absolute path of the result folder."""
-        self.runs = runs
+        self.runs = with_last_suite(runs, folder)
         """A DataFrame with one row per run. `paxoscope list columns` describes the columns."""
         self.is_complete = is_complete
         """Whether all runs of the suite are there.
@@ -68,6 +71,7 @@ class Results:
         edited during it.
         """
         self._finished: FinishedSuite | None = None
+        self._without_baseline: Results | None = None
 
     def __bool__(self) -> bool:
         return self.is_complete and self.failures.empty
@@ -142,7 +146,7 @@ class Results:
         """Return these results and a baseline as one sweep, which also varies the `folder`.
 
         Figures overlay the baseline in paler lines, and `vs_first` of `table` is the ratio to it.
-        `report` still covers only this folder. Raise `InputError` if no points match.
+        `report` still covers only these results. Raise `InputError` if no points match.
 
         Args:
             baseline: The results of another folder.
@@ -158,6 +162,7 @@ class Results:
         is_complete = self.is_complete and baseline.is_complete
         both = Results(self.folder, sweep.runs, is_complete=is_complete)
         both._sweep = sweep
+        both._without_baseline = self if self._without_baseline is None else self._without_baseline
         return both
 
     @cached_property
@@ -222,8 +227,13 @@ class Results:
         return self.runs
 
     def report(self) -> Path:
-        """Write the HTML report of the whole folder, and return its path."""
-        return folder_report.write(self.folder)
+        """Write the HTML report of these runs into their folder, and return its path.
+
+        That is `report.html`, which always covers the whole folder. If other calls have used the
+        folder too, these runs get a report of their own, such as `report-1f3a9c0e.html`.
+        """
+        own = self if self._without_baseline is None else self._without_baseline
+        return folder_report.write_for(own._sweep)
 
     def __repr__(self) -> str:
         """Return what `paxoscope run` prints at its end, and where the results are."""

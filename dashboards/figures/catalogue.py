@@ -154,7 +154,7 @@ class CatalogueFigure(NamedTuple):
         Raises ResultsError for unreadable tables, and InputError if the view does not fit.
         """
         if "p99_ms_max" in self.options:  # By default, use the latency bound of these results.
-            options.setdefault("p99_ms_max", accepted_p99_ms(folder))
+            options.setdefault("p99_ms_max", accepted_p99_ms(folder, runs))
         name = self.plot.__name__
         for key in _LATENCY_LINES:
             if key not in self.choices and getattr(view, key) != getattr(AUTOMATIC, key):

@@ -94,6 +94,12 @@ def render_folder(folder: Path, sweep: Sweep | None = None) -> str:
     return html.render("suite.html", **sweep_page(sweep))
 
 
+def render_part(sweep: Sweep, suite_file: str) -> str:
+    """Return the report of some runs of a folder. Its command to repeat them runs `suite_file`."""
+    command = rerun_command(sweep.runs, ["run", suite_file, "--out", "again"])
+    return html.render("suite.html", **sweep_page(sweep) | {"commands": [command]})
+
+
 def render_pair(pair: SweepPair) -> str:
     """Return the report of a sweep and its baseline. Raises InputError if no points match."""
     commands = [

@@ -14,7 +14,7 @@ from experiments.analysis.comparison_table.table import REGION, ComparisonTable
 from experiments.analysis.estimates.cell import WARNINGS
 from experiments.analysis.estimates.estimate import is_at_most
 from experiments.analysis.estimates.points import aggregate_repeats
-from experiments.analysis.last_suite import accepted_p99_ms, is_of_last_suite
+from experiments.analysis.last_suite import accepted_p99_ms, is_of_last_suite, last_suite
 from experiments.analysis.latency_limit import tuning_candidates
 from experiments.analysis.regions import latency_by_region
 from experiments.analysis.variation import KEYS, PROTOCOL, matching, rows_of
@@ -29,7 +29,6 @@ from experiments.schema.points import POINT, varying, varying_settings
 from experiments.schema.rows import points_in
 from experiments.schema.validity import is_valid
 from experiments.schema.variants import with_variants
-from experiments.storage import store
 from experiments.storage.joined_runs import measurements_of
 from experiments.storage.notes import read_notes
 from experiments.storage.table_files import ResultsError
@@ -61,7 +60,7 @@ class Sweep:
     @cached_property
     def p99_ms_max(self) -> float:
         """The latency bound that `paxoscope tune` used for the runs, or inf."""
-        return accepted_p99_ms(self.folder)
+        return accepted_p99_ms(self.folder, self.all_runs)
 
     @property
     def percentile(self) -> str:
@@ -122,7 +121,7 @@ class Sweep:
     @cached_property
     def suite_description(self) -> tuple[str, str]:
         """The first line of the suite's description or else its name, and its introduction."""
-        title, introduction = suite_description(self.folder) if self.folder else ("", "")
+        title, introduction = suite_description(self.folder, self.all_runs)
         return title or next(iter(self.runs["suite"].tail(1)), ""), introduction
 
     @cached_property
@@ -170,11 +169,9 @@ class Sweep:
         return self._tables[subject, measure]
 
 
-def suite_description(folder: Path) -> tuple[str, str]:
-    """Return the first line and the rest of a stored suite's description. Both may be empty."""
-    with suppress(ResultsError):  # The runs can be read without their suite.
-        return split_description(str(store.read_suite(folder).get("description", "")))
-    return "", ""
+def suite_description(folder: Path | None, runs: pd.DataFrame | None = None) -> tuple[str, str]:
+    """Return the first line and the rest of the `last_suite`'s description. Both may be empty."""
+    return split_description(str(last_suite(folder, runs).get("description", "")))
 
 
 def read_regions(folder: Path, runs: pd.DataFrame) -> pd.DataFrame:
