@@ -42,6 +42,7 @@ class EqualLoadPlan(PeakPlan):
         super().__init__(replace(suite.without(_RATE), loads_below_peak=0), answers)
         self._asked = suite
         self._rate_search = RateSearch(suite, answers.rows)
+        self._final_rates = self._stored_rates()
         self._open_loops = self._forecast_open_loops() if self.ready() else [*self.after_steps()]
 
     def steps(self) -> list[list[RunConfig]]:
@@ -96,11 +97,17 @@ class EqualLoadPlan(PeakPlan):
         return {search: curve + self._probes(search, curve) for search, curve in curves}
 
     def _probes(self, search: Search, curve: Sequence[RunConfig]) -> list[RunConfig]:
-        is_final = search.stored.final_loads(RATE, search.peak) and not search.stored.has_new_runs
-        if not self.suite.p99_limit_ms or is_final:
+        # Further repeats may move a final curve's p99 across the limit.
+        if not self.suite.p99_limit_ms or (self._final_rates and not search.stored.has_new_runs):
             return []
         at_rate = partial(search.at_rate, _expected_peak_rps(search))
         return list(self._rate_search.probes(search.peak, curve, at_rate))
+
+    def _stored_rates(self) -> dict[Search, list[float]]:
+        """Return the rates with which this suite has finished; none if any peak has changed."""
+        found = (search for search in self.searches if not math.isnan(_expected_peak_rps(search)))
+        rates_rps = {search: search.stored.final_loads(RATE, search.peak) for search in found}
+        return rates_rps if all(rates_rps.values()) else {}
 
     def _fixed_curves(self) -> dict[Search, list[RunConfig]]:
         """Return the open loops that the peaks or the user determine, or that are final."""
@@ -108,11 +115,10 @@ class EqualLoadPlan(PeakPlan):
         found = {search: rps for search, rps in peaks_rps.items() if not math.isnan(rps)}
         if not found:
             return {}
-        final = {search: search.stored.final_loads(RATE, search.peak) for search in found}
-        if all(final.values()):
+        if self._final_rates:
             return {
                 search: [search.at_rate(found[search], rate_rps) for rate_rps in rates_rps]
-                for search, rates_rps in final.items()
+                for search, rates_rps in self._final_rates.items()
             }
         # Hosts without a peak get only the rates that all curves share.
         lowest_rps = min(found.values())

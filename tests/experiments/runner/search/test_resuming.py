@@ -1,6 +1,7 @@
 """A stored run stays an answer, whichever planner chose its settings."""
 
 import pytest
+from msgspec.structs import replace
 
 import paxoscope
 from experiments.cli import tune
@@ -9,6 +10,7 @@ from experiments.metrics.run_result import RunResult
 from experiments.runner.search.peak_settings import prefer_stored
 from experiments.runner.suite_plan import searches_of
 from experiments.storage import store
+from experiments.storage.answers import Answers
 from experiments.storage.settled import SETTLED_FILE
 from experiments.suite import load_suite
 from tests.experiments.runner.search.test_corrections import ONE_RATE, retrying
@@ -138,3 +140,15 @@ def test_a_search_with_other_settings_takes_no_stored_trial(hosts) -> None:
 )
 def test_a_stored_load_replaces_the_nearest_one(stored_loads: list[int], loads: set[int]) -> None:
     assert prefer_stored([3, 40, 400], stored_loads) == loads
+
+
+def test_a_corrected_peak_reopens_the_probes_of_the_other_protocol_too(hosts) -> None:
+    hosts.behave = queueing
+    hosts.run(p99_limit_ms=7)
+    suite = load_suite(str(hosts.folder / store.SUITE_FILE))
+    stored = store.StoredRuns(hosts.folder, suite).load().answers()
+    rows = stored.rows.values()
+    (peak,) = (row for row in rows if (row["protocol"], row["peak_role"]) == ("jpaxos", "at"))
+    settled = replace(stored.settled, suite_run_ids=stored.settled.suite_run_ids - {peak["run_id"]})
+    before, after = (searches_of(suite, each) for each in (stored, Answers(rows, settled)))
+    assert set(after.suite_at_peaks().points()) == set(before.suite_at_peaks().points())
