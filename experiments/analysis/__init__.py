@@ -32,6 +32,7 @@ if TYPE_CHECKING:
         is_latency,
         load_of,
     )
+    from experiments.analysis.curves.operating_point import p99_limit_ms
     from experiments.analysis.estimates.cell import WARNED, WARNINGS, Cell
     from experiments.analysis.estimates.estimate import AT_LEAST, AT_MOST, ENDS, Estimate
     from experiments.analysis.estimates.points import aggregate_repeats, medians
@@ -46,11 +47,10 @@ if TYPE_CHECKING:
     )
     from experiments.analysis.estimates.speedups import best_of, speedup
     from experiments.analysis.last_suite import accepted_p99_ms
-    from experiments.analysis.latency_limit import p99_limit_ms, tuning_candidates
     from experiments.analysis.real_cores import CoreKind, cores_by_kind
     from experiments.analysis.reference_rate import is_at_reference_rate, reference_order
     from experiments.analysis.regions import place_in_regions, region_names
-    from experiments.analysis.sweep import Sweep, read_regions, within_bound
+    from experiments.analysis.sweep import Sweep, read_regions, tuning_candidates, within_bound
     from experiments.analysis.sweep_pair import SweepPair
     from experiments.analysis.variation import (
         KEYS,

@@ -24,11 +24,12 @@ from typing import Any, Literal, NamedTuple, Self, get_args
 import pandas as pd
 
 from actors.notation.formatting import counted, format_value
+from experiments.analysis.curves.curve import Curve, with_throughput
+from experiments.analysis.curves.operating_point import p99_limit_ms
 from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.points import summarise
 from experiments.analysis.estimates.rate_gap import RATE_GAP, is_off_rate, rate_gaps
 from experiments.analysis.estimates.ratio import Verdict, judge, times_of
-from experiments.analysis.latency_limit import highest_within, p99_limit_ms
 from experiments.analysis.real_hardware import RealHardware
 from experiments.analysis.reference_rate import reference_order
 from experiments.analysis.variation import swept_settings
@@ -372,13 +373,13 @@ def _compare_within_limit(
 def _sides_within(
     runs: pd.DataFrame, keys: Sequence[str], limit_ms: float
 ) -> Iterator[tuple[_PointKey, _Side]]:
-    """Yield each design's highest rate within a limit. If there is none, its throughput is 0."""
+    """Yield each design's highest measured rate within a limit, or else a throughput of 0."""
     open_loops = at_rates(runs[is_valid(runs)])
     asked = as_asked(open_loops).copy().assign(**{RATE_GAP: rate_gaps(open_loops)})
     for design, of_design in group_by_point(asked, keys).items():
         by_rate = group_by_point(pd.DataFrame(of_design), ["arrival_rate_rps"])
         curve = summarise([by_rate[rate] for rate in sorted(by_rate)])
-        point = highest_within(curve, limit_ms, missing_rps=0.0)
+        point = Curve(curve).within(limit_ms).met or with_throughput(curve[0], 0.0)
         repeats = by_rate[point["arrival_rate_rps"],]
         yield design, _Side(repeats, repeats, point)
 

@@ -11,11 +11,11 @@ import pandas as pd
 
 from experiments.analysis.comparison_table.question import Question
 from experiments.analysis.comparison_table.table import REGION, ComparisonTable
+from experiments.analysis.curves.curve import is_sustained
 from experiments.analysis.estimates.cell import WARNINGS
-from experiments.analysis.estimates.estimate import is_at_most
+from experiments.analysis.estimates.estimate import THROUGHPUT_COLUMNS, is_at_most
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.last_suite import accepted_p99_ms, is_of_last_suite, last_suite
-from experiments.analysis.latency_limit import tuning_candidates
 from experiments.analysis.regions import latency_by_region
 from experiments.analysis.variation import KEYS, PROTOCOL, matching, rows_of
 from experiments.analysis.warnings.result_checks import at_percentile, check_results
@@ -24,7 +24,7 @@ from experiments.errors import InputError
 from experiments.metrics.window_latency import PERCENTILES
 from experiments.schema import suite_order
 from experiments.schema.measures import MEASURES, P99, THROUGHPUT
-from experiments.schema.peak_roles import BEST, as_asked, clients_first
+from experiments.schema.peak_roles import BEST, as_asked, at_rates, clients_first
 from experiments.schema.points import POINT, varying, varying_settings
 from experiments.schema.rows import points_in
 from experiments.schema.validity import is_valid
@@ -187,6 +187,18 @@ def within_bound(points: pd.DataFrame, p99_ms_max: float) -> pd.DataFrame:
     if p99_ms_max == math.inf or points.empty:
         return points
     return points[[is_at_most(point, P99, p99_ms_max) for point in points_in(points)]]
+
+
+def tuning_candidates(points: pd.DataFrame) -> pd.DataFrame:
+    """Return the points among which `tune` chooses. None of them is interpolated.
+
+    With `load = "auto"`, those are the sustained rates, each with its rate as its throughput.
+    """
+    if not suite_order.named_by_suite(points).load:
+        return points
+    open_loops = at_rates(points)
+    sustained = open_loops.loc[list(map(is_sustained, points_in(open_loops)))]
+    return sustained.assign(**dict.fromkeys(THROUGHPUT_COLUMNS, sustained["arrival_rate_rps"]))
 
 
 def _measured_like(last: pd.DataFrame, runs: pd.DataFrame) -> pd.DataFrame:

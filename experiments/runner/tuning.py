@@ -27,9 +27,9 @@ from msgspec.structs import replace
 
 from actors.runtime.cores import available_cores
 from actors.systems.registry import find_protocol
+from experiments.analysis.curves.curve import Curve
 from experiments.analysis.estimates.estimate import is_at_most
 from experiments.analysis.estimates.points import summarise
-from experiments.analysis.latency_limit import highest_within, is_sustained, meets
 from experiments.errors import InputError
 from experiments.runner.plan import Forecast, Plan, StagedPlan
 from experiments.runner.search.equal_load import EqualLoadPlan
@@ -166,10 +166,9 @@ class TuningPlan(StagedPlan):
         # An earlier sweep in this folder may have replaced some of these rates.
         run_ids = (run.run_id for load in loads for run in repeats(suite, load))
         self._results.mark_former_rates(dict.fromkeys(run_ids, 0.0))
-        curve = list(filter(is_sustained, self._medians(suite, loads)))
-        if any(meets(point, suite.p99_ms_max) for point in curve):
-            return [highest_within(curve, suite.p99_ms_max)]
-        return curve[:1] or summarise([[]])
+        curve = Curve(self._medians(suite, loads))
+        met = curve.within(suite.p99_ms_max).met
+        return [met] if met else curve.sustained[:1] or summarise([[]])
 
     def _medians(self, suite: Suite, points: Sequence[RunConfig]) -> Sequence[Point]:
         rows_by_point = [rows_of(repeats(suite, point), self._results) for point in points]

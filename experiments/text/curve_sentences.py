@@ -1,13 +1,13 @@
 """Writes what the curves of `load = "auto"` add to an answer line."""
 
-from collections.abc import Iterator
-from typing import assert_never
+from collections.abc import Iterator, Sequence
 
 from actors.notation.formatting import counted, format_three_digits, listed
 from experiments.analysis.comparison_table.answer_form import Answer, Speedup, tied_rivals
-from experiments.analysis.comparison_table.crossover import Crossover, Onset, crossover
-from experiments.analysis.comparison_table.table import ComparisonTable
-from experiments.schema.measures import THROUGHPUT
+from experiments.analysis.comparison_table.table import ComparisonTable, Row
+from experiments.analysis.curves.median_lead import MedianLead
+from experiments.schema.measures import MEDIAN, THROUGHPUT
+from experiments.schema.suite_order import named_by_suite
 from experiments.text.names import Names
 from experiments.text.numbers import cell_text, measure_name
 
@@ -29,25 +29,56 @@ def curve_sentences(table: ComparisonTable, answer: Answer | None) -> Iterator[s
     else:
         return
     name = Names(table).contender
-    if not table.p99_limit_ms and (found := crossover(table, row)):
-        yield f"{name(found.winner.contender)} has the lower median {_onset(found)} requests/s."
+    if not (table.p99_limit_ms or table.keys) and table.question.measure in (THROUGHPUT, MEDIAN):
+        yield from _lower_median(table, row)
     if rivals := tied_rivals(table, row):
         tied = listed(name(each.contender) for each in (row, *rivals))
         yield f"{tied} tie in {measure_name(table.question.measure)}."
 
 
-def _onset(found: Crossover) -> str:
-    rates = " and ".join(map(_rate, found.rates_rps))
-    match found.onset:
-        case Onset.NEAR:
-            return f"above about {rates}"
-        case Onset.BETWEEN:
-            return f"above a crossover between {rates}"
-        case Onset.UNKNOWN:
-            span = " to ".join(map(_rate, found.rates_rps))
-            return f"from {span}" if len(found.rates_rps) > 1 else f"at {span}"
-        case _:
-            assert_never(found.onset)
+def _lower_median(table: ComparisonTable, row: Row) -> Iterator[str]:
+    """Yield at which measured rates a row or its baseline has the lower median."""
+    if not (row.baseline and (lead := row.curve.against(row.baseline.curve))):
+        return
+    winner = row if lead.is_first else row.baseline
+    # A user's own rates may end far below the peak.
+    is_whole = not named_by_suite(table.points).gives_rates
+    sustained_rps = [point["arrival_rate_rps"] for point in winner.curve.sustained]
+    where = _where_lower(lead, covers_winner=is_whole and lead.shared_rps == sustained_rps)
+    yield f"{Names(table).contender(winner.contender)} has the lower median {where}."
+
+
+def _where_lower(lead: MedianLead, *, covers_winner: bool) -> str:
+    if lead.crossover_rps:
+        start = "about" if len(lead.crossover_rps) == 1 else "a crossover between"
+        return f"above {start} {_rates(lead.crossover_rps)}"
+    shared_rps = lead.shared_rps
+    if lead.lower_rps != shared_rps:
+        where = _among(lead.lower_rps, shared_rps)
+    elif len(shared_rps) == 2:
+        where = f"at both shared rates ({_rates(shared_rps)})"
+    elif covers_winner:
+        where = "at every rate that it sustains"
+    else:
+        where = f"at all shared rates ({_span(shared_rps)})"
+    if lead.clear_rps == lead.lower_rps:
+        return where
+    return f"{where}, clearly so {_among(lead.clear_rps, shared_rps)}"
+
+
+def _among(rates_rps: Sequence[float], shared_rps: Sequence[float]) -> str:
+    """Return some of the shared rates: as a range if it skips none, and otherwise one by one."""
+    spanned_rps = [each for each in shared_rps if rates_rps[0] <= each <= rates_rps[-1]]
+    is_range = len(rates_rps) > 2 and spanned_rps == rates_rps
+    return f"from {_span(rates_rps)}" if is_range else f"at {_rates(rates_rps)}"
+
+
+def _span(rates_rps: Sequence[float]) -> str:
+    return f"{_rate(rates_rps[0])} to {_rate(rates_rps[-1])} requests/s"
+
+
+def _rates(rates_rps: Sequence[float]) -> str:
+    return f"{listed(map(_rate, rates_rps))} requests/s"
 
 
 def _rate(rate_rps: float) -> str:

@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 
 from experiments.analysis.comparison_table.question import Question
 from experiments.analysis.comparison_table.table import ComparisonTable
-from experiments.analysis.latency_limit import THROUGHPUT_COLUMNS
+from experiments.analysis.estimates.estimate import THROUGHPUT_COLUMNS
 from experiments.schema.rows import Point, cell
 
 BELOW_PEAK = "is_below_peak"

@@ -16,11 +16,12 @@ import pandas as pd
 
 from experiments.analysis.comparison_table.question import Question
 from experiments.analysis.comparison_table.unaffected import Unaffected, unaffected
+from experiments.analysis.curves.curve import Curve, with_throughput
+from experiments.analysis.curves.operating_point import p99_limit_ms
 from experiments.analysis.estimates.cell import Cell
 from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.ratio import Ratio
 from experiments.analysis.estimates.speedups import best_of, falls_short_of_peak
-from experiments.analysis.latency_limit import Bracket, highest_within, p99_limit_ms
 from experiments.analysis.reference_rate import is_at_reference_rate
 from experiments.analysis.variation import rows_of
 from experiments.schema import suite_order
@@ -81,14 +82,19 @@ class Row:
     def __post_init__(self) -> None:
         self.peak = self.cell(THROUGHPUT)
 
+    @cached_property
+    def curve(self) -> Curve:
+        """The curve through its request rates of `load = "auto"`."""
+        rates = (point for point in self.points if point["peak_role"] == RATE)
+        is_known = self.peak.point["peak_role"] != RATE and not self.peak.estimate.may_be_higher
+        return Curve(rates, self.peak.estimate.value if is_known else math.inf)
+
     def apply_limit(self, limit_ms: float) -> None:
         """Make the highest rate within a limit its throughput. A wide bracket leaves a bound."""
-        curve = [point for point in self.points if point["peak_role"] == RATE]
-        peak_rps = math.inf if self.peak.estimate.may_be_higher else self.peak.estimate.value
-        bracket = Bracket.of(curve, peak_rps, limit_ms)
+        reading = self.curve.within(limit_ms)
         self.p99_limit_ms = limit_ms
-        self.highest = highest_within(self.points, limit_ms)
-        self.is_below_peak = bracket.met_rps > 0 and not bracket.is_narrow
+        self.highest = reading.met or with_throughput(self.points[0], math.nan)
+        self.is_below_peak = reading.met is not None and not reading.is_narrow
 
     @property
     def misses_limit(self) -> bool:

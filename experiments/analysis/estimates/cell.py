@@ -14,6 +14,9 @@ WARNED = "\N{DAGGER}"
 WARNINGS = "warnings"
 """An extra column of points: for each measure, the names of the warnings that concern it."""
 
+INTERPOLATED_MEASURES = "interpolated_measures"
+"""An extra column of a curve's reading: the measures that were interpolated, not measured."""
+
 
 class Cell(NamedTuple):
     """A measure of a point."""

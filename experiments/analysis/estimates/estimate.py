@@ -22,6 +22,8 @@ from experiments.schema.rows import RunOrPoint, cell
 ENDS = ("", "_low", "_high")
 """The suffixes of a point's columns for a median and the ends of its interval."""
 
+THROUGHPUT_COLUMNS = tuple(THROUGHPUT + end for end in ENDS)
+
 AT_LEAST = "\N{GREATER-THAN OR EQUAL TO}"
 AT_MOST = "\N{LESS-THAN OR EQUAL TO}"
 

@@ -35,8 +35,8 @@ PRIOR_SHARE = 0.1
 SIMULATED_PRIOR_SHARE_MIN = 0.03
 """The smallest prior of a random simulation. A seed may bias a whole run."""
 
-RATE_ERROR = "rate_error_share"
-"""An extra column of the highest rate within a latency limit: the standard error of its log."""
+READING_ERRORS = "reading_errors"
+"""An extra column of a curve's reading: the standard error of the logarithm of some measures."""
 
 _ERROR_FACTOR = 2
 """A run estimates its own error from only three parts, so the true one may be twice as large."""
@@ -85,8 +85,8 @@ class Noise(NamedTuple):
     def of(cls, point: RunOrPoint, measure: str) -> "Noise":
         """Return the noise of a measure. A row without the columns of `priors` counts as random."""
         columns: Any = point
-        if measure == THROUGHPUT and RATE_ERROR in columns:
-            return cls(columns[RATE_ERROR] ** 2, int(columns["repeats"]))
+        if measure in columns.get(READING_ERRORS, ()):
+            return cls(columns[READING_ERRORS][measure] ** 2, int(columns["repeats"]))
         prior_column = _PRIOR_COLUMNS.get(measure, "noise_share")
         prior_variance = columns.get(prior_column, columns.get("noise_share", PRIOR_SHARE)) ** 2
         # Repeats of a deterministic run are copies, which cannot narrow its p99 interval.
@@ -102,6 +102,12 @@ class Noise(NamedTuple):
         deviation = _log_distance(low, high) / _expected_width(repeats)
         variance = (prior_variance + (repeats - 1) * deviation**2) / repeats
         return cls(variance * _variance_of_median(repeats), repeats)
+
+
+def with_reach(value: float, standard_error: float) -> tuple[float, float, float]:
+    """Return a value and the ends of its 95% interval, given the standard error of its log."""
+    factor = math.exp(2 * standard_error)
+    return value, value / factor, value * factor
 
 
 def ends_of_ratio(times: float, dividend: Noise, divisor: Noise) -> tuple[float, float]:

@@ -10,8 +10,8 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 import pandas as pd
 
 from actors.notation.formatting import round_significant
+from experiments.analysis.curves.curve import Curve, WithinLimit
 from experiments.analysis.estimates.points import summarise
-from experiments.analysis.latency_limit import Bracket
 from experiments.schema.measures import THROUGHPUT
 from experiments.schema.peak_roles import AT, RATE
 from experiments.schema.points import POINT, varying
@@ -42,7 +42,7 @@ class RateSearch:
             return
         peak_rps, measured = at_peak[THROUGHPUT], list(map(self.measured, curve))
         while all(measured):
-            bracket = Bracket.of([*filter(None, measured)], peak_rps, self._suite.p99_limit_ms)
+            bracket = Curve(filter(None, measured), peak_rps).within(self._suite.p99_limit_ms)
             if (rate_rps := _next_rate_rps(bracket, peak_rps)) is None:
                 return
             yield (probe := at_rate(rate_rps))
@@ -55,7 +55,7 @@ class RateSearch:
         return points[0] if all(points) else None
 
 
-def _next_rate_rps(bracket: Bracket, peak_rps: float) -> float | None:
+def _next_rate_rps(bracket: WithinLimit, peak_rps: float) -> float | None:
     if bracket.is_narrow:
         return None
     if bracket.met_rps:

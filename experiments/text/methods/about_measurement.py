@@ -11,6 +11,8 @@ from collections.abc import Iterator
 import pandas as pd
 
 from actors.notation.formatting import format_values, listed
+from experiments.analysis.curves.curve import RESOLUTION
+from experiments.analysis.curves.operating_point import p99_limit_ms
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.estimates.precision import (
     MEASURES,
@@ -19,7 +21,6 @@ from experiments.analysis.estimates.precision import (
     is_given,
     why_repeats_cannot_tell,
 )
-from experiments.analysis.latency_limit import RESOLUTION, p99_limit_ms
 from experiments.analysis.reference_rate import reference_order
 from experiments.analysis.regressions import group_by_point
 from experiments.metrics.measurement_window import measured_window

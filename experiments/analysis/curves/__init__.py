@@ -1,0 +1,1 @@
+"""Latency against request rate: one `Curve` per design, and its readings."""
