@@ -50,7 +50,7 @@ _MARK_MEANINGS = {
     TIE: f"A grey cell ({TIE}) is a tie: the difference is below {TIE_SHARE:.0%}.",
     AT_LEAST: f"{AT_LEAST} marks a lower bound.",
     AT_MOST: f"{AT_MOST} marks an upper bound.",
-    WARNED: f"{WARNED} marks a number with a warning.",
+    WARNED: f"{WARNED} marks a number with a warning, or a price measured on busy hosts.",
     MISSING_VALUE: "A dash means that a protocol has no comparable result.",
 }
 _OUTLINE_MEANING = "An outlined cell without colour is inconclusive."
@@ -266,6 +266,8 @@ class _Drawing:
         for verdict in filter(self._verdicts.__contains__, names):
             outline_px = 1 if verdict is Verdict.INCONCLUSIVE else 0
             yield _swatch(names[verdict], self._scale.fill(verdict), outline_px)
+        if any(cell.ratio and cell.ratio.is_busy for cell in self._cells):
+            yield _swatch(f"{WARNED} busy hosts", theme.CLEAR)
         if MISSING_VALUE in map(self._text, self._cells):
             yield _swatch(f"{MISSING_VALUE} no result", theme.CLEAR)
 

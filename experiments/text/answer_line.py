@@ -1,6 +1,6 @@
 """Writes a sweep's answer line. `answer_form` has decided what it says."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any, assert_never
 
 from actors.notation.formatting import format_three_digits, listed
@@ -12,10 +12,11 @@ from experiments.analysis.comparison_table.answer_form import (
     Form,
     Lead,
     Speedup,
+    price_of,
 )
 from experiments.analysis.comparison_table.marks import Marking
 from experiments.analysis.comparison_table.table import REGION, ComparisonTable, Row
-from experiments.analysis.estimates.ratio import TIE, TIE_SHARE, Ratio
+from experiments.analysis.estimates.ratio import TIE, TIE_SHARE, Ratio, Verdict
 from experiments.schema import suite_order
 from experiments.schema.measures import (
     DOWNTIME,
@@ -28,7 +29,16 @@ from experiments.schema.measures import (
 from experiments.schema.points import FOLDER
 from experiments.text.curve_sentences import limit_phrase
 from experiments.text.names import Names
-from experiments.text.numbers import cell_text, marked, measure_name, ratio_text
+from experiments.text.numbers import (
+    TIMES,
+    both_values,
+    cell_text,
+    format_ends,
+    marked,
+    measure_name,
+    ratio_text,
+    times_text,
+)
 from experiments.text.setting_names import load_phrase, step_phrase
 
 _PREPOSITIONS = {"replicas": "on", REGION: "in", "arrival_rate_rps": "at", "backend": ""}
@@ -49,6 +59,8 @@ def answer_line(table: ComparisonTable, answer: Answer, change: str = "") -> str
             text = writer.cost(form)
         case _:
             assert_never(form)
+    if answer.alternative:
+        text += writer.alternative(form, answer.alternative)
     openings = [writer.where(key, value) for key, value in answer.section.items()]
     if table.is_folded and table.question.load not in answer.section:
         openings += writer.load(form)
@@ -75,13 +87,14 @@ class _Writer:
         text = f"{self._protocol(row)} {verb} {what}"
         if self._subject:
             text += f" {self._at(row)}"
+        has_parts = self._measure == DOWNTIME and not others
+        parts = _downtime_parts(row, self._marking) if has_parts else ""
+        text += _aside([*self._evidence(ratio), parts])
         for end, last in others:
             place = f"{_preposition(self._subject)} {self._again(end)}".lstrip()
             if self._is_change(self._subject):
                 place = self._side(end.settings[FOLDER])
-            text += f", and {self._ratio(last)} {place}"
-        if self._measure == DOWNTIME and not others:
-            text += _downtime_parts(row, self._marking)
+            text += f", and {self._ratio(last)} {place}{_aside(self._evidence(last))}"
         return text
 
     def price(self, form: Speedup, prices: Sequence[Compared]) -> str:
@@ -90,7 +103,24 @@ class _Writer:
         row, ratio = prices[0]
         times = " and ".join(dict.fromkeys(self._ratio(each.ratio) for each in prices))
         text = f", with {times} its median latency at {load_phrase(ratio.cell.point)}"
-        return text if len(prices) == len(form.ends) else f"{text} {self._at(row)}"
+        if len(prices) < len(form.ends):
+            text += f" {self._at(row)}"
+        if any(each.ratio.verdict is Verdict.INCONCLUSIVE for each in prices):
+            text += _aside(dict.fromkeys(both_values(each.ratio) for each in prices))
+        return text
+
+    def alternative(self, form: Form, other: Compared) -> str:
+        """Return the clause about the third of three rows, whose units the form has named."""
+        row, ratio = other
+        aside = _aside(self._evidence(ratio))
+        if isinstance(form, Cost):
+            is_ratio = ratio.cell.measure == THROUGHPUT
+            change = self._ratio(ratio) if is_ratio else self._difference(ratio, has_sign=True)
+            return f"; going to {self._again(row)} gives {change}{aside}"
+        verb = "reaches" if self._measure == THROUGHPUT else "has"
+        text = f"; {self._protocol(row)} {verb} {self._ratio(ratio)}{aside}"
+        price = price_of(other)
+        return f"{text}, with {self._ratio(price.ratio)} the latency" if price else text
 
     def lead(self, form: Lead) -> str:
         leads = "leads" if self._measure == THROUGHPUT else f"leads in {self._measure_name}"
@@ -176,11 +206,25 @@ class _Writer:
     def _measure_name(self) -> str:
         return measure_name(self._measure)
 
+    def _evidence(self, ratio: Ratio) -> list[str]:
+        """Return both values of a ratio and any wide interval, unless the ratio says enough.
+
+        It does not if it is inconclusive, or if the question is what each protocol gets within a
+        limit.
+        """
+        is_asked = self._table.p99_limit_ms and not self._table.keys
+        if not (is_asked or ratio.verdict is Verdict.INCONCLUSIVE):
+            return []
+        ends = format_ends(ratio.times.low, ratio.times.high, times_text, "\N{EN DASH}")
+        return [both_values(ratio), *([f"95% CI {ends}{TIMES}"] if ratio.is_wide else [])]
+
     def _by_protocol(self, form: Cost, texts: Sequence[str]) -> str:
-        if len(self._table.contenders) == 1:
-            return texts[0]
-        names = (self._protocol(each.row) for each in form.changes)
-        return listed(f"{text} for {name}" for text, name in zip(texts, names, strict=True))
+        has_names = len(self._table.contenders) > 1
+        return listed(
+            (f"{text} for {self._protocol(row)}" if has_names else text)
+            + _aside(self._evidence(ratio))
+            for text, (row, ratio) in zip(texts, form.changes, strict=True)
+        )
 
     def _protocol(self, row: Row) -> str:
         return self._names.in_sentence(row.contender)
@@ -193,6 +237,12 @@ class _Writer:
 
     def _at(self, row: Row) -> str:
         return self.where(self._subject, row.settings[self._subject])
+
+
+def _aside(parts: Iterable[str]) -> str:
+    """Return the parts in parentheses, after a space; "" if all are empty."""
+    text = "; ".join(filter(None, parts))
+    return f" ({text})" if text else ""
 
 
 def _preposition(key: str) -> str:
@@ -209,4 +259,4 @@ def _downtime_parts(row: Row, marking: Marking) -> str:
             return ""
         times = (cell_text(each, marking.in_sentence(each)) for each in (own, base))
         parts.append(f"{measure_name(measure)} {' vs. '.join(times)} s")
-    return f" ({', '.join(parts)})"
+    return ", ".join(parts)

@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Collection, Sequence
 from enum import Enum, auto
 from itertools import groupby
-from operator import attrgetter
+from operator import attrgetter, itemgetter
 from typing import NamedTuple, assert_never
 
 from actors.notation.formatting import counted, joined, listed
@@ -20,6 +20,7 @@ from experiments.analysis.comparison_table.marks import (
     tagged_warnings,
 )
 from experiments.analysis.comparison_table.table import ComparisonTable, Row
+from experiments.analysis.curves.light_load import BUSY_SHARE
 from experiments.analysis.estimates.cell import Cell
 from experiments.analysis.estimates.estimate import AT_LEAST
 from experiments.analysis.estimates.precision import REPEATS_MIN
@@ -30,7 +31,9 @@ from experiments.analysis.warnings.hardware_rules import MIXED_HARDWARE
 from experiments.analysis.warnings.result_checks import RuleSummary, group_by_rule
 from experiments.analysis.warnings.rules import ABOUT_LAG, RULES, RUN_LONGER
 from experiments.schema import suite_order
-from experiments.schema.bottleneck import Cause, CauseKind, cause_of, is_queueing
+from experiments.schema.bottleneck import Cause, CauseKind, busiest_resource, cause_of, is_queueing
+from experiments.schema.bottleneck_names import short_name
+from experiments.schema.measures import MEDIAN
 from experiments.schema.peak_roles import BEST, RATE
 from experiments.schema.points import FOLDER
 from experiments.schema.rows import Point
@@ -219,11 +222,25 @@ def _of_basis(
             repeats = max(REPEATS_MIN, 2 * max(int(point["repeats"]) for point in points))
             fix = Fix("Add repeats", {"repeats": repeats})
             caveat = Caveat("inconclusive", "The difference may be noise.", fix, ["few-repeats"])
+        case Basis.BUSY:
+            caveat = _of_busy_prices(table)
         case Basis.TIE:
             caveat = Caveat("tie", f"The difference is below {TIE_SHARE:.0%}.")
         case _:
             assert_never(basis)
     return caveat
+
+
+def _of_busy_prices(table: ComparisonTable) -> Caveat:
+    """Return the caveat of the prices that include queueing. It names the busiest of their runs."""
+    cells = (row.cell(MEDIAN) for row in table.folded)
+    point = max((each.point for each in cells if each.is_busy), key=itemgetter("busiest_share"))
+    busiest = f"{short_name(busiest_resource(point))} at {point['busiest_share']:.0%}"
+    detail = f"This ratio includes queueing ({busiest}), and may differ at light load."
+    rate_rps = two_digits(BUSY_SHARE * point["arrival_rate_rps"])
+    fix = Fix("Use a lower rate", {"reference_rate_rps": rate_rps})
+    is_given = suite_order.named_by_suite(table.points).first_rate_rps
+    return Caveat("busy hosts", detail, None if is_given else fix)
 
 
 def _below_peak(points: Sequence[Point], table: ComparisonTable) -> tuple[str, Fix | None]:

@@ -29,7 +29,8 @@ def curve_sentences(table: ComparisonTable, answer: Answer | None) -> Iterator[s
     else:
         return
     name = Names(table).contender
-    if not (table.p99_limit_ms or table.keys) and table.question.measure in (THROUGHPUT, MEDIAN):
+    is_about_two = not (table.keys or (answer and answer.alternative))
+    if is_about_two and not table.p99_limit_ms and table.question.measure in (THROUGHPUT, MEDIAN):
         yield from _lower_median(table, row)
     if rivals := tied_rivals(table, row):
         tied = listed(name(each.contender) for each in (row, *rivals))

@@ -6,11 +6,12 @@ from typing import Any
 from actors.notation.formatting import joined
 from experiments.analysis.comparison_table.marks import Marking
 from experiments.analysis.comparison_table.ratio_map import MapAnswer, RatioMap, RatioRange
-from experiments.analysis.estimates.ratio import Ratio
+from experiments.analysis.comparison_table.table import Row
+from experiments.analysis.estimates.ratio import Ratio, Verdict
 from experiments.schema.measures import THROUGHPUT
 from experiments.text.curve_sentences import limit_phrase
 from experiments.text.names import Names
-from experiments.text.numbers import measure_heading, ratio_text
+from experiments.text.numbers import both_values, measure_heading, ratio_text
 from experiments.text.setting_names import load_phrase
 
 
@@ -30,7 +31,7 @@ class MapTexts:
         text = f"{challenger} reaches {self._gain(gain)} the throughput of {baseline}"
         text = joined(text, self._load(THROUGHPUT)) + self._price(answer)
         if gain.cells < cells:
-            return f"Where conclusive ({gain.cells:,} of {cells:,} combinations), {text}."
+            return f"In {gain.cells:,} of {cells:,} combinations, {text}."
         if len(self._ends(gain)) == 1:
             return f"In all {cells:,} combinations, {text}."
         return f"{text}."
@@ -52,7 +53,7 @@ class MapTexts:
 
     def _gain(self, gain: RatioRange) -> str:
         low, high = (
-            f"{self.ratio(ratio)} ({self.cell(row.settings)})"
+            f"{self.ratio(ratio)} ({self._place(row, ratio)})"
             for row, ratio in (gain.lowest, gain.highest)
         )
         if gain.cells == 1:
@@ -60,13 +61,18 @@ class MapTexts:
         times, *other_end = self._ends(gain)
         return f"between {low} and {high}" if other_end else times
 
+    def _place(self, row: Row, ratio: Ratio) -> str:
+        """Return the cell of an end of a range and, if that is inconclusive, both of its values."""
+        cell = self.cell(row.settings)
+        return f"{cell}: {both_values(ratio)}" if ratio.verdict is Verdict.INCONCLUSIVE else cell
+
     def _price(self, answer: MapAnswer) -> str:
         if (price := answer.price) is None:
             return ""
         rate = load_phrase(price.highest.ratio.cell.point)
         text = f", with {' to '.join(self._ends(price))} its median latency at {rate}"
         needs_qualifier = price.cells < answer.gain.cells == len(self._map.cells)
-        return f"{text} where conclusive" if needs_qualifier else text
+        return f"{text} where known" if needs_qualifier else text
 
     def _ends(self, ratios: RatioRange) -> list[str]:
         """Return both ends of a range, or one if they look alike."""

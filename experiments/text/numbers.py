@@ -225,6 +225,12 @@ def spread_text(spread: Spread, measure: str) -> str:
     return text
 
 
+def both_values(ratio: Ratio) -> str:
+    """Return a ratio's numbers, such as "345 vs. 144 requests/s". Bounds keep their sign."""
+    own, base = (cell_text(each, each.estimate.mark) for each in (ratio.cell, ratio.base))
+    return f"{own} vs. {base} {MEASURES[ratio.cell.measure].unit}"
+
+
 def ratio_with_interval(ratio: Ratio) -> str:
     """Return the `ratio_text`, and its interval if it is no bound."""
     times = ratio.times

@@ -67,7 +67,7 @@ def at_equal_load(
         for rate_rps, median_ms in medians_ms(**peak).items():
             latencies = {key: 1.2 * median_ms for key in peak if key.startswith("latency_ms")}
             load = {"arrival_rate_rps": float(rate_rps), "throughput_rps": float(rate_rps)}
-            state = {"peak_role": "rate", "limited_by": "offered rate", "busiest_share": 0.4}
+            state = {"peak_role": "rate", "limited_by": "offered rate", "busiest_share": 0.3}
             run_id = f"{peak['run_id']}-{rate_rps}"
             rows.append(
                 peak | latencies | load | state | {"latency_ms_p50": median_ms, "run_id": run_id}

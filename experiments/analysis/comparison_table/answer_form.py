@@ -1,7 +1,8 @@
 """Decides which line answers a sweep, if any. `experiments.text.answer_line` writes it.
 
-There are four forms: `Speedup`, `Lead`, `Enough` and `Cost`. The list is closed. A sweep that none
-of them fits is answered by its figure and its table.
+There are five forms. This module has `Speedup`, `Lead`, `Enough` and `Cost`, and `ratio_map` has
+the range of a map. The list is closed. A sweep that none of them fits is answered by its figure and
+its table. An inconclusive ratio still answers the question, if no form states a clear one.
 
 A form reads a *section* of the table: the rows that differ only in the protocol and the subject. If
 one other setting varies, the line is about its first value, provided that the sections for its
@@ -18,7 +19,7 @@ from experiments.analysis.comparison_table.table import (
     Values,
     load_of,
 )
-from experiments.analysis.estimates.ratio import Ratio, Verdict, compare, ranked
+from experiments.analysis.estimates.ratio import TIE_SHARE, Ratio, Verdict, compare, ranked
 from experiments.analysis.estimates.speedups import falls_short_of_peak
 from experiments.analysis.variation import is_quantity
 from experiments.schema.bottleneck import is_queueing, is_unsustainable
@@ -101,17 +102,14 @@ class Answer(NamedTuple):
     section: dict[str, Any]
     """The value of the other varied setting for which the form holds, if there is one."""
 
+    alternative: Compared | None = None
+    """In a table of three rows, the ratio of the row that the form leaves out."""
+
     @property
     def prices(self) -> Sequence[Compared]:
-        """For a ratio of peaks, the conclusive ratios of the median at the reference rate."""
+        """For a ratio of peaks, the ratios of the median at the reference rate."""
         ends = self.form.ends if isinstance(self.form, Speedup) else ()
-        prices = [
-            Compared(row, price)
-            for row, gain in ends
-            if gain.cell.measure == THROUGHPUT and (price := row.ratio(row.baseline, MEDIAN))
-            if price.cell.point["peak_role"] == RATE and row.peak.point["peak_role"] != RATE
-            if price.has_number and price.verdict is not Verdict.INCONCLUSIVE
-        ]
+        prices = [price for each in ends if (price := price_of(each))]
         has_one_rate = len({load_of(each.ratio.cell.point) for each in prices}) == 1
         return prices if has_one_rate else prices[-1:]
 
@@ -144,8 +142,19 @@ def answer(table: ComparisonTable) -> Answer | None:
     for find in _forms(table):
         first, *others = map(find, parts)
         if first and all(other and other.gist == first.gist for other in others):
-            return Answer(first, dict(zip(further, next(iter(sections)), strict=True)))
+            section = dict(zip(further, next(iter(sections)), strict=True))
+            return Answer(first, section, _alternative(first, rows))
     return None
+
+
+def price_of(gain: Compared) -> Compared | None:
+    """Return the ratio of the medians at the reference rate that goes with a ratio of peaks."""
+    row = gain.row
+    price = row.ratio(row.baseline, MEDIAN) if gain.ratio.cell.measure == THROUGHPUT else None
+    if not (price and price.has_number and price.is_sustainable):
+        return None
+    is_beside_peak = price.cell.point["peak_role"] == RATE and row.peak.point["peak_role"] != RATE
+    return Compared(row, price) if is_beside_peak else None
 
 
 def tied_rivals(table: ComparisonTable, row: Row) -> list[Row]:
@@ -155,18 +164,31 @@ def tied_rivals(table: ComparisonTable, row: Row) -> list[Row]:
     return [each for each, ratio in ratios if ratio and ratio.verdict is Verdict.TIE]
 
 
+def _alternative(form: Form, rows: Sequence[Row]) -> Compared | None:
+    """Return the third of three rows, against the same base as the one that a form names."""
+    if len(rows) != 3 or not isinstance(form, Speedup | Cost):
+        return None
+    (row, named), *_ = form.ends if isinstance(form, Speedup) else form.changes
+    base = row.baseline if isinstance(form, Speedup) else row.origin
+    other = next(each for each in rows if each not in (row, base))
+    has_same_base = base is (other.baseline if isinstance(form, Speedup) else other.origin)
+    ratio = other.ratio(base, named.cell.measure) if has_same_base else None
+    return Compared(other, ratio) if ratio and ratio.has_number and ratio.is_sustainable else None
+
+
 def _forms(table: ComparisonTable) -> Sequence[Callable[[_Section], Form | None]]:
     """Return the forms that apply to the subject, the most informative first."""
     subject = table.question.subject
     if table.has_idle_subject:  # Only the protocols can be compared.
-        return _speedup, _tie
+        return _speedup, _unclear_speedup
     if subject == table.question.load:  # More load is expected to change the measure.
-        return _speedup, _lead, _enough, _tie
+        return _speedup, _lead, _enough, _unclear_speedup
     if subject == FOLDER:  # That a change has no effect answers a comparison with a baseline.
-        return _cost, _no_cost, _speedup, _tie
+        return _cost, _no_cost, _unclear_cost, _speedup, _unclear_speedup
+    unclear = _unclear_speedup if len(table.contenders) > 1 else _unclear_cost
     if subject and all(is_quantity(subject, value) for value in table.values(subject)):
-        return _lead, _speedup, _enough, _cost, _tie
-    return _cost, _speedup, _tie
+        return _lead, _speedup, _enough, _cost, unclear
+    return _cost, _speedup, unclear
 
 
 def _against_baseline(curve: Sequence[Row], measure: str) -> list[Compared]:
@@ -187,8 +209,8 @@ def _speedup(section: _Section) -> Speedup | None:
     return _at_ends(differing, section.measure)
 
 
-def _tie(section: _Section) -> Speedup | None:
-    """State a tie only if no protocol differs clearly anywhere."""
+def _unclear_speedup(section: _Section) -> Speedup | None:
+    """State a tie or an inconclusive ratio only if no protocol differs clearly anywhere."""
     if _skips_clear_ratio(section):
         return None
     others = [_against_baseline(curve, section.measure) for curve in section.curves[1:]]
@@ -206,10 +228,9 @@ def _at_ends(curves: Sequence[Sequence[Compared]], measure: str) -> Speedup | No
     # The latency of an overloaded system has no ratio, so the subject ends before it.
     numbers = [each for each in compared if each.ratio.has_number]
     ends = [numbers[0], numbers[-1]] if len(numbers) > 1 else numbers
-    known = [each for each in ends if each.ratio.verdict != Verdict.INCONCLUSIVE]
-    stated = {each.ratio.verdict for each in known}
+    stated = {each.ratio.verdict for each in ends}
     clear = {each.ratio.verdict for each in compared if each.ratio.verdict.is_clear}
-    return Speedup(known) if known and clear <= stated else None
+    return Speedup(ends) if ends and clear <= stated else None
 
 
 def _lead(section: _Section) -> Lead | None:
@@ -262,19 +283,46 @@ def _enough(section: _Section) -> Enough | None:
 
 
 def _cost(section: _Section) -> Cost | None:
-    """Find the value with the largest clear effect on the main measure, or else on the median."""
+    """Find the value with the largest clear effect on the main measure, or else on the median.
+
+    The median stands in only for a main measure that has hardly moved. One that has moved, even
+    inconclusively, is still what the sweep asks about.
+    """
+    main = _largest_change(section, section.measure, _is_clear)
+    if main is None and (main := _largest_change(section, MEDIAN, _is_clear)):
+        main = _largest_change(section, section.measure, _has_moved) or main
+    return Cost(main) if main and not _may_be_outdone(main, section) else None
+
+
+def _unclear_cost(section: _Section) -> Cost | None:
+    """Find the value with the largest inconclusive effect, if no value has a clear one."""
+    if _largest_change(section, section.measure, _is_clear):
+        return None
+    changes = _largest_change(section, section.measure, _is_inconclusive)
+    return Cost(changes) if changes else None
+
+
+def _largest_change(
+    section: _Section, measure: str, counts: Callable[[Ratio], bool]
+) -> list[Compared] | None:
+    """Of the subject values at which some protocol's change `counts`, return the largest one's."""
     if len(section.curves) > _PROTOCOLS_IN_COST_MAX:
         return None
-    for measure in dict.fromkeys([section.measure, MEDIAN]):
-        clear = [
-            changes
-            for changes in _changes_by_value(section, measure)
-            if any(each.ratio.verdict.is_clear for each in changes)
-        ]
-        if clear:
-            largest = max(clear, key=lambda each: sum(abs(c.ratio.difference) for c in each))
-            return None if _may_be_outdone(largest, section) else Cost(largest)
-    return None
+    by_value = _changes_by_value(section, measure)
+    found = [changes for changes in by_value if any(counts(each.ratio) for each in changes)]
+    return max(found, key=lambda each: sum(abs(c.ratio.difference) for c in each), default=None)
+
+
+def _is_clear(ratio: Ratio) -> bool:
+    return ratio.verdict.is_clear
+
+
+def _is_inconclusive(ratio: Ratio) -> bool:
+    return ratio.verdict is Verdict.INCONCLUSIVE
+
+
+def _has_moved(ratio: Ratio) -> bool:
+    return abs(ratio.times.value - 1) >= TIE_SHARE
 
 
 def _no_cost(section: _Section) -> Cost | None:

@@ -38,6 +38,7 @@ class Basis(Enum):
     BOUNDED_BASELINE = auto()
     BOTH_BOUNDED = auto()
     NOISE = auto()
+    BUSY = auto()
     TIE = auto()
 
 
@@ -133,6 +134,8 @@ def _reasons(number: Number | None) -> Iterator[Reason]:
     elif number and number.has_number:
         yield from _verdicts(number)
         yield from dict.fromkeys([*_warnings(number.cell), *_warnings(number.base)])
+        if number.is_busy:
+            yield Reason(WARNED, Basis.BUSY)
 
 
 def _bound(cell: Cell) -> Iterator[Reason]:

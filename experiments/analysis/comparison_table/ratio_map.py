@@ -11,7 +11,7 @@ from typing import Any, NamedTuple, Self
 from experiments.analysis.comparison_table.answer_form import Compared
 from experiments.analysis.comparison_table.table import ComparisonTable, Row, Values, load_of
 from experiments.analysis.estimates.cell import Cell
-from experiments.analysis.estimates.ratio import Ratio, Verdict
+from experiments.analysis.estimates.ratio import Ratio
 from experiments.analysis.variation import KEYS
 from experiments.schema import suite_order
 from experiments.schema.measures import MEDIAN, THROUGHPUT
@@ -20,7 +20,7 @@ from experiments.suite import AUTO
 
 
 class RatioRange(NamedTuple):
-    """The ends of a challenger's conclusive and sustainable ratios."""
+    """The ends of a challenger's sustainable ratios, conclusive or not."""
 
     lowest: Compared
     highest: Compared
@@ -129,10 +129,11 @@ class RatioMap:
         return list({tuple(each.values()): each for each in cells}.values())
 
     def _quotable(self, measure: str) -> list[Compared]:
+        """Return the ratios that can end a range. One of two bounds could have any value."""
         return [
             Compared(row, ratio)
             for row, ratio in self.ratios(measure)
-            if ratio.verdict is not Verdict.INCONCLUSIVE and ratio.is_sustainable
+            if ratio.times.bound != "unknown" and ratio.is_sustainable
         ]
 
 

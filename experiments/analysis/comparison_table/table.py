@@ -17,6 +17,7 @@ import pandas as pd
 from experiments.analysis.comparison_table.question import Question
 from experiments.analysis.comparison_table.unaffected import Unaffected, unaffected
 from experiments.analysis.curves.curve import Curve, with_throughput
+from experiments.analysis.curves.light_load import is_busy
 from experiments.analysis.curves.operating_point import p99_limit_ms
 from experiments.analysis.estimates.cell import Cell
 from experiments.analysis.estimates.estimate import Estimate
@@ -26,7 +27,7 @@ from experiments.analysis.reference_rate import is_at_reference_rate
 from experiments.analysis.variation import rows_of
 from experiments.schema import suite_order
 from experiments.schema.bottleneck import Bottleneck
-from experiments.schema.measures import DOWNTIME, MEASURES, THROUGHPUT
+from experiments.schema.measures import DOWNTIME, MEASURES, MEDIAN, THROUGHPUT
 from experiments.schema.peak_roles import (
     AT,
     BEST,
@@ -117,7 +118,9 @@ class Row:
             return Cell.of(self.highest, measure, is_below_peak=self.is_below_peak)
         if self.reference is None:
             return Cell(self.highest, measure, Estimate.single(math.nan))
-        return Cell.of(self.reference, measure)
+        is_price = measure == MEDIAN and bool(self.reference.get(_AT_REFERENCE_RATE))
+        number = Cell.of(self.reference, measure)
+        return number._replace(is_busy=is_price and is_busy(self.reference))
 
     def ratio(self, other: "Row | None", measure: str) -> Ratio | None:
         """Return a measure relative to another row, if the two can be compared."""

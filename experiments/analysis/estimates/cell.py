@@ -25,6 +25,8 @@ class Cell(NamedTuple):
     measure: str
     estimate: Estimate
     warnings: Sequence[str] = ()
+    is_busy: bool = False
+    """Whether a latency meant for light load includes queueing. Its ratios get a mark."""
 
     @classmethod
     def of(cls, point: Point, measure: str, *, is_below_peak: bool = False) -> Self:

@@ -92,6 +92,17 @@ class Ratio(NamedTuple):
         return not (is_unsustainable(self.cell.point) or is_unsustainable(self.base.point))
 
     @property
+    def is_busy(self) -> bool:
+        """Whether this is a price, and one of its runs was not at light load."""
+        return self.cell.is_busy or self.base.is_busy
+
+    @property
+    def is_wide(self) -> bool:
+        """Whether the interval is too wide even for a tie. That of a bound says nothing."""
+        is_known = self.times.bound == "exact" and self.times.low > 0 and self.times.high < math.inf
+        return is_known and self.times.high / self.times.low > (1 + 2 * TIE_SHARE) ** 2
+
+    @property
     def difference(self) -> float:
         """The number minus its base."""
         return self.cell.estimate.value - self.base.estimate.value
@@ -104,7 +115,7 @@ class Ratio(NamedTuple):
         signs = {
             TIE: self.verdict is Verdict.TIE,
             INCONCLUSIVE: self.times.bound == "unknown" or self.as_measured is Verdict.INCONCLUSIVE,
-            WARNED: bool(self.cell.warnings or self.base.warnings),
+            WARNED: bool(self.cell.warnings or self.base.warnings) or self.is_busy,
         }
         return self.times.mark + "".join(sign for sign, applies in signs.items() if applies)
 

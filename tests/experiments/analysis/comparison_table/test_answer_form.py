@@ -1,4 +1,4 @@
-"""A sweep is answered in one of four forms, or not at all."""
+"""A sweep is answered in one of a closed list of forms, or not at all."""
 
 from collections.abc import Sequence
 from typing import Any
@@ -50,11 +50,11 @@ def test_a_speedup_is_stated_at_both_ends_of_the_subject() -> None:
     ]
 
 
-def test_an_inconclusive_end_is_left_out() -> None:
+def test_an_inconclusive_end_stays_in_the_range() -> None:
     runs = missed_peaks(sweep_of(speedup_by_hosts, replicas=[3, 5]), "replicas == 5")
     form = form_of(Sweep(without_noise(runs)))
     assert isinstance(form, Speedup)
-    assert [row.settings["replicas"] for row, _ in form.ends] == [3]
+    assert [row.settings["replicas"] for row, _ in form.ends] == [3, 5]
 
 
 @pytest.mark.parametrize(

@@ -36,12 +36,19 @@ def test_a_chosen_load_is_named_and_has_no_price() -> None:
     assert numbers_of(runs) == [0.5, 5, 100, 4, 5, 1, 12]
 
 
-def test_the_line_counts_the_cells_if_one_is_missing_or_inconclusive() -> None:
+def test_the_line_counts_the_cells_if_one_is_missing_or_has_two_bounds() -> None:
     missing = automatic().query(f"not ({TOP} and protocol == 'jpaxos')")
     both_bounded = below_peak(automatic(), f"{TOP} and peak_role == 'at'")
     for runs in (missing, both_bounded):
         assert numbers_of(runs)[:8] == [3, 4, 0.5, 5, 100, 2, 3, 1]
         assert map_of(runs).cells_by_gain()[0] == {"replicas": 3, "request_bytes": 1000}
+
+
+def test_an_inconclusive_gain_stays_in_the_range() -> None:
+    runs = peaks()  # Single runs on Ray cannot tell 1.2 from 1.
+    runs.loc[runs.eval("request_bytes == 100 and protocol == 'spaxos'"), "throughput_rps"] = 1200.0
+    assert map_of(runs).answer().gain.cells == 4
+    assert "1,200 vs. 1,000" in line_of(runs)
 
 
 def test_a_bound_keeps_its_mark() -> None:

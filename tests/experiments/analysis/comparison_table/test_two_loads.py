@@ -115,7 +115,7 @@ def test_the_answer_adds_a_conclusive_price() -> None:
 
 @pytest.mark.parametrize(("raft_rps", "is_named"), [(590, True), (400, False)])
 def test_the_answer_names_an_alternative_that_ties_with_the_best(raft_rps, is_named) -> None:
-    peaks_rps = {"jpaxos": 300.0, "spaxos": 600.0, "raft": raft_rps}
+    peaks_rps = {"jpaxos": 300.0, "spaxos": 600.0, "raft": raft_rps, "mencius": 310.0}
     peaks = sweep_of(
         lambda protocol, **_: {"throughput_rps": peaks_rps[protocol]}, protocol=[*peaks_rps]
     )
@@ -123,16 +123,11 @@ def test_the_answer_names_an_alternative_that_ties_with_the_best(raft_rps, is_na
     assert ("Raft" in answer(runs)) == is_named
 
 
-def test_the_answer_omits_an_inconclusive_price() -> None:
-    runs = auto().assign(median_error_share=0.2)
-    assert "throughput" in answer(runs)
-    assert "latency" not in answer(runs)
-
-
-def test_the_answer_says_at_which_end_the_price_is_conclusive() -> None:
+def test_the_answer_keeps_the_price_of_an_inconclusive_end() -> None:
     runs = auto(replicas=[3, 5])
     runs["median_error_share"] = runs["replicas"].map({3: 0.2, 5: 0.0})
-    assert answer(runs).endswith("at 100 requests/s on 5 hosts.")
+    assert answer(runs).count("1.5") == 2
+    assert answer(runs).count("?") == 1
 
 
 def test_equal_client_counts_are_not_a_price() -> None:

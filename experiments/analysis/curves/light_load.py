@@ -1,0 +1,30 @@
+"""Decides whether a run was at light load, so that its latency is the protocol's and not a queue's.
+
+Half of a peak is no light load: a peak relies on batches, and unbatched requests can keep a host
+busy at a small share of it. So the run's own utilization decides.
+"""
+
+from experiments.schema.bottleneck import Cause, busiest_resource
+from experiments.schema.rows import RunOrPoint
+
+BUSY_SHARE = 1 / 3
+"""Up to this utilization, queueing changes a price by only a few percent."""
+
+_IDLE_ACTORS_CORES = 0.03
+"""What the Ray actors of a host use without requests (`python -m tests.benchmarks.idle_host`)."""
+
+
+def is_busy(row: RunOrPoint) -> bool:
+    """Return whether a resource of a run or a point was over a third busy, above its idle load."""
+    return row["busiest_share"] - _idle_share(row) > BUSY_SHARE
+
+
+def _idle_share(row: RunOrPoint) -> float:
+    """Return the share of the busiest resource that no lower rate would free.
+
+    Only real CPUs have one that matters: under a small quota, Ray alone can take a third.
+    """
+    if busiest_resource(row).cause is not Cause.CPU or not row.get("host_cores", 0) > 0:
+        return 0.0
+    ray_cores = row["ray_cores"] if row.get("ray_cores", 0) > 0 else 0.0
+    return (_IDLE_ACTORS_CORES + ray_cores) / row["host_cores"]
