@@ -11,14 +11,12 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-import msgspec
 import pandas as pd
 import tomli_w
 
-from experiments.schema.suite_membership import is_of_suite
+from experiments.schema.suite_membership import is_of_stored_suite
 from experiments.storage import store
 from experiments.storage.table_files import ResultsError
-from experiments.suite import Suite
 
 _SUITE = "suite_toml"
 """The key in `DataFrame.attrs`. It holds a text, because pandas copies attributes at each step."""
@@ -42,9 +40,7 @@ def last_suite(folder: Path | None, runs: pd.DataFrame | None = None) -> dict[st
 
 def is_of_last_suite(runs: pd.DataFrame, folder: Path) -> "pd.Series[bool]":
     """Return, for each run, whether it has settings of the `last_suite`. Without one, all have."""
-    with suppress(ValueError):
-        return is_of_suite(runs, msgspec.convert(last_suite(folder, runs), Suite))
-    return pd.Series(data=True, index=runs.index)
+    return is_of_stored_suite(runs, last_suite(folder, runs))
 
 
 def accepted_p99_ms(folder: Path | None, runs: pd.DataFrame | None = None) -> float:

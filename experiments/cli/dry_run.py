@@ -1,5 +1,6 @@
 """`paxoscope run --dry-run`: lists the points of a suite, their plans and their time."""
 
+import shlex
 import sys
 from collections.abc import Iterator, Sequence
 from pathlib import Path
@@ -26,6 +27,9 @@ from experiments.text.windows import windows
 POINTS_MAX = 200
 """Further points are only counted."""
 
+LONG_SWEEP_S = 600
+"""A sweep that is expected to take longer gets advice on how to shrink it."""
+
 
 def print_plan(
     console: Terminal, suite: Suite, folder: Path, address: str | None, parallel: int | None
@@ -48,6 +52,34 @@ def print_plan(
     progress = still_progress(forecast, simulations_at_once(parallel, address))
     total = progress.summary if runs else "all runs are finished"
     console.print(Text(f"{suite.name}: {total}", "bold"), soft_wrap=True)
+    if progress.remaining_s() > LONG_SWEEP_S:
+        console.print("To shorten it:")
+        for way in _ways_to_shrink(suite):
+            console.print(Text(f"  {way}"), soft_wrap=True)
+
+
+def _ways_to_shrink(suite: Suite) -> Iterator[str]:
+    """Yield the changes that would make a long sweep shorter, each with its option."""
+    if suite.load and not suite.p99_limit_ms and suite.chooses_rates(next(iter(suite.cases), "")):
+        yield "measure latency at one low rate: --set arrival_rate_rps=100"
+    if suite.p99_limit_ms:
+        yield "compare the peaks, without a limit: --set p99_limit_ms=0"
+    if suite.peak and suite.loads_below_peak:
+        yield "measure only the peaks: --set loads_below_peak=0"
+    if suite.precision:
+        yield "do without a precision: --set precision=0"
+    if suite.repeats > 1:
+        yield "run each point once: --set repeats=1"
+    axes = {key: values for key, values in suite.axes.items() if key != "protocol"}
+    axes |= {"case": list(suite.cases)}
+    if len(values := axes[key := max(axes, key=lambda key: len(axes[key]))]) > 1:
+        yield f"start with one value: --set {shlex.quote(f'{key}={values[0]}')}"
+    points = list(suite.points())
+    if suite.searches_peaks and any(point.backend == "simulation" for point in points):
+        larger_bytes = 4 * max(point.request_bytes for point in points)
+        yield f"simulate fewer, larger requests: --set request_bytes={larger_bytes}"
+    elif any(point.run_length == "fixed" and not point.faults for point in points):
+        yield "shorten the runs: --set duration_s=1"
 
 
 def _print_points(console: Terminal, suite: Suite, points: Sequence[RunConfig]) -> None:

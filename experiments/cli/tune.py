@@ -71,7 +71,6 @@ def run(
         searches = searches_of(command.surveyed(suite, results), trials)
         new_plan = partial(TuningPlan, searches, results, partial(_print_trial, console))
         command.drive_until_placed_alike(new_plan, results)
-        results.settle()
         if not command.has_run:
             print_nothing_to_run(console, suite, results.table())
     console.print(_best_settings_table(searches, p99_ms))

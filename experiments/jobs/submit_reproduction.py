@@ -6,6 +6,7 @@ A reproduction needs all its runs to judge the claims, so the job gets a copy of
 import shlex
 import shutil
 from collections.abc import Sequence
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
@@ -13,7 +14,9 @@ from experiments.jobs.fetch import OnResults
 from experiments.jobs.job_results import REPRODUCTION_KEY, other_kind_error, read_options
 from experiments.jobs.submit import Destination, Work, connect, start_job
 from experiments.storage.reproduction_files import COMMANDS, MESSAGES, OPTIONS_FILE, SCORECARD
-from experiments.storage.store import REPORT_FILE, SUITE_FILE
+from experiments.storage.settled import write_settled
+from experiments.storage.store import REPORT_FILE, SUITE_FILE, all_runs, settled_of
+from experiments.storage.table_files import ResultsError
 from experiments.terminal import visible
 
 EVALUATIONS = {
@@ -71,3 +74,7 @@ def _copy_previous(folder: Path, destination: Path) -> None:
             shutil.copytree(
                 path, destination / path.name, ignore=shutil.ignore_patterns(REPORT_FILE)
             )
+            # The job marks the copy as unfinished, so it could not derive an older folder's record.
+            with suppress(ResultsError):  # It may have no runs.
+                if (settled := settled_of(path, all_runs(path))).run_ids:
+                    write_settled(destination / path.name, settled)

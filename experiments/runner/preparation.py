@@ -134,11 +134,12 @@ def _notes(asked: Suite, sweep: PreparedSweep, left_out: Sequence[str]) -> Itera
         )
 
 
-def _defaults_of(suite: Suite) -> tuple[list[RunConfig], bool]:
-    """Return what a suite's revision decides: its points, and whether real hosts are equalized."""
+def _defaults_of(suite: Suite) -> tuple[list[RunConfig], bool, bool]:
+    """Return what a suite's revision decides: points, equalized hosts and the reference rate."""
     points = list(suite.points())
     has_real_hosts = any(Sizing(point, free=()).has_real_hosts for point in points)
-    return points, has_real_hosts and Method.of(suite).is_fair
+    is_light = bool(suite.load) and suite.rules.prices_at_light_load
+    return points, has_real_hosts and Method.of(suite).is_fair, is_light
 
 
 def _notes_on_searches(suite: Suite) -> Iterator[str]:

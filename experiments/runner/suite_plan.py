@@ -72,6 +72,8 @@ def _search_and_measure(suite: Suite, results: ResultsWriter) -> Iterator[Plan]:
     while True:
         searches = searches_of(suite, results.answers())
         found = searches.suite_at_peaks()
+        if not suite.is_tuned:  # Its trials are sweeps of their own, and it shows no price.
+            results.save_reference_rate(searches.reference_rate_rps)
         rest = _missing_runs(found, results, tried)
         missing = rest.ready()
         if copy_trials(found, missing, results):

@@ -247,9 +247,9 @@ class Command:
         """Survey the nodes if a suite's searches need that, and store the result in its folder."""
         if (run := run_to_survey(suite)) is None:
             return suite
-        settled = results.answers().settled
-        if settled.loads and settled.run_ids and not suite.lacks_request_size:
-            return suite  # A release without surveys has finished its searches.
+        searches = searches_of(suite, results.answers()).searches
+        if all(search.stored.is_settled for search in searches) and not suite.lacks_request_size:
+            return suite  # A release without surveys has finished them.
         self._floor.note_runs(placed_runs_of(suite, results))
         self._show(first_stage(suite, results), results.folder)
         with with_hint(partial(_resume_hint, suite, results, self._resume_with, None)):

@@ -121,6 +121,7 @@ class TuningPlan(StagedPlan):
         self._results = results
         self._is_resumed = bool(results.outcomes())
         self._on_trial = on_trial
+        self._run_ids: set[str] = set()
         self._unchosen = [search.trials_max for search in searches]
 
     def forecast(self) -> list[Forecast]:
@@ -152,6 +153,7 @@ class TuningPlan(StagedPlan):
                     sampler.learn(trial)
                     search.trials.append(trial)
                     self._on_trial(search)
+        self._results.settle(self._run_ids)
 
     def _at_given_loads(self, suite: Suite, choices: Sequence[dict[str, Value]]) -> _Round:
         points = [_point_with(suite, settings) for settings in choices]
@@ -172,6 +174,7 @@ class TuningPlan(StagedPlan):
 
     def _medians(self, suite: Suite, points: Sequence[RunConfig]) -> Sequence[Point]:
         rows_by_point = [rows_of(repeats(suite, point), self._results) for point in points]
+        self._run_ids.update(row["run_id"] for rows in rows_by_point for row in rows.values())
         return summarise([list(filter(is_valid_run, rows.values())) for rows in rows_by_point])
 
 

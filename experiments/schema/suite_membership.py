@@ -8,8 +8,11 @@ placeholders, so that they match any choice.
 """
 
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from itertools import product
+from typing import Any
 
+import msgspec
 import numpy as np
 import pandas as pd
 
@@ -23,6 +26,13 @@ from experiments.suite.derived import DERIVED, SOURCES
 from experiments.suite.links import AS_UPLINK, DOWNLINK, UPLINK
 from experiments.suite.revisions import FORMER_SOURCES, former_values
 from experiments.suite.run_config import NAMES, WINDOWS, config_of, has_peak
+
+
+def is_of_stored_suite(table: pd.DataFrame, document: Mapping[str, Any]) -> "pd.Series[bool]":
+    """Like `is_of_suite`, for a TOML document. If that is no suite, all runs belong to it."""
+    with suppress(ValueError):
+        return is_of_suite(table, msgspec.convert(document, Suite))
+    return pd.Series(data=True, index=table.index)
 
 
 def is_of_suite(table: pd.DataFrame, suite: Suite) -> "pd.Series[bool]":

@@ -54,6 +54,8 @@ class Named(NamedTuple):
     gives_rates: bool = False
     """Whether the suite gives a request rate, in any of its cases, and searches no others."""
     p99_limit_ms: float = 0.0
+    stored_rate_rps: float = 0.0
+    """The reference rate that the runner has chosen for the folder, or 0."""
 
     @property
     def order(self) -> tuple[str, ...]:
@@ -61,7 +63,7 @@ class Named(NamedTuple):
         return "case", *self.axes
 
 
-def remember(table: pd.DataFrame, suite: Mapping[str, Any]) -> None:
+def remember(table: pd.DataFrame, suite: Mapping[str, Any], stored_rate_rps: float = 0.0) -> None:
     """Give a table the order of a stored suite. Raise ValueError if that is malformed."""
     listed = msgspec.convert(suite, _Listed)
     values = {**listed.axes, "case": list(listed.cases), "protocol": _protocols(listed)}
@@ -73,7 +75,9 @@ def remember(table: pd.DataFrame, suite: Mapping[str, Any]) -> None:
     of_cases = (case.get("arrival_rate_rps") for case in listed.cases.values())
     gives_rates = any([_first_rate_rps(listed), *of_cases]) and not listed.p99_limit_ms
     named = Named(tuple(listed.axes), *shown, *loads, listed.fills_link, gives_rates)
-    _attach(table, named._replace(p99_limit_ms=listed.p99_limit_ms))
+    _attach(
+        table, named._replace(p99_limit_ms=listed.p99_limit_ms, stored_rate_rps=stored_rate_rps)
+    )
 
 
 def _attach(table: pd.DataFrame, named: Named) -> None:

@@ -4,7 +4,8 @@ The runs of a `Question` for which Paxoscope chose the same settings are the rep
 *attempt*. A correction, or the longer runs of a precision, make a further attempt. The latest
 attempt is the answer. The trials of a search are attempts too, at the question with role `TRIAL`.
 
-The runner asks the index what is missing, and readers ask it which runs count.
+The runner asks the index which questions have an attempt, and then runs its missing repeats.
+Readers ask it which runs count.
 """
 
 from collections import defaultdict
@@ -34,8 +35,8 @@ class Answers:
 
     def __init__(self, rows: Iterable[Run] = (), settled: Settled = NOTHING_SETTLED) -> None:
         self.settled = settled
-        self.methods: dict[tuple[str, int], None] = {}
-        """The `tuned` and the revision of the stored peaks, as an ordered set."""
+        self.tuned_at_peaks: dict[tuple[str, int], None] = {}
+        """Each `tuned` that occurs at a peak, with the revision of its run, as an ordered set."""
         self.rows: dict[str, Run] = {}
         """The row of each run, by run_id."""
         self._attempts: dict[Question, dict[RunConfig, Attempt]] = {}
@@ -56,7 +57,7 @@ class Answers:
         attempts[settings] = [*attempts.pop(settings, ()), row]
         self.rows[row["run_id"]] = row
         if question.role == AT:
-            self.methods[row["tuned"], row["revision"]] = None
+            self.tuned_at_peaks[row["tuned"], row["revision"]] = None
 
     def row_of(self, run: RunSpec) -> Run | None:
         """Return the row of a run, or of the full-length run that stands for it."""

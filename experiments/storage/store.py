@@ -3,7 +3,7 @@
     suite.toml                   the suite as last run, overrides included
     protocols.json               labels, colours and papers of a user's protocols, if they have any
     notes.json                   the user's title and note, and the sweep that this one reruns
-    settled.json                 the runs of the last finished search, which stay as they are
+    settled.json                 a search's reference rate, and its runs that stay as they are
     runs.parquet                 one row for each run
     timeline/<run_id>.parquet    requests by client actor and time bin
     latency/<run_id>.parquet     latency histograms by client actor, bin and bucket
@@ -42,6 +42,7 @@ from typing import Any, Self
 import msgspec
 import pandas as pd
 import pyarrow as pa
+from msgspec.structs import replace
 
 from actors.protocols.clients.regions import normal_form
 from experiments.metrics.bottlenecks.detection import with_bottlenecks
@@ -52,7 +53,7 @@ from experiments.schema.measures import DIAGNOSTICS, MEASURES
 from experiments.schema.peak_roles import TRIAL
 from experiments.schema.points import varying
 from experiments.schema.rows import Run, runs_in
-from experiments.schema.suite_membership import is_of_suite
+from experiments.schema.suite_membership import is_of_stored_suite, is_of_suite
 from experiments.schema.tables import TABLES
 from experiments.schema.validity import OK, is_valid
 from experiments.storage import journal, presentations
@@ -63,7 +64,13 @@ from experiments.storage.derived_costs import with_derived_costs
 from experiments.storage.journal import JOURNAL_FILE, Journal, Row
 from experiments.storage.other_hardware import invalidate_other_hardware
 from experiments.storage.placements import invalidate_misplaced, misplaced_ids, placed_runs
-from experiments.storage.settled import NOTHING_SETTLED, Settled, read_settled, write_settled
+from experiments.storage.settled import (
+    NOTHING_SETTLED,
+    Settled,
+    of_earlier_release,
+    read_settled,
+    write_settled,
+)
 from experiments.storage.table_files import (
     ResultsError,
     arrow,
@@ -189,7 +196,7 @@ def distinct(table: pd.DataFrame, folder: str | Path | None = None) -> pd.DataFr
     table = invalidate_misplaced(table)
     table = invalidate_other_hardware(table, partial(is_of_last_suite, folder=folder))
     if table["tuned"].any():  # This column names the settings that a search has chosen.
-        table = _current_runs(table)
+        table = found_by_searches(table[~(table["former_rate"] > 0)])
     length_settings = ["run_length", "dilation"]  # Dilation runs the hosts in slow motion.
     first_seed = table["seed"] - table["repeat"]  # The seed grows by one with each repeat.
     lengths_and_seeds = table[length_settings].assign(seed=first_seed).drop_duplicates()
@@ -213,19 +220,16 @@ def distinct(table: pd.DataFrame, folder: str | Path | None = None) -> pd.DataFr
     return table[~(is_superseded | is_duplicate)].reset_index(drop=True)
 
 
-def _current_runs(table: pd.DataFrame) -> pd.DataFrame:
-    """Return the latest answer to each question, unless it is at a former rate."""
-    return found_by_searches(table[~(table["former_rate"] > 0)])
-
-
-def _settled_by_earlier_release(folder: Path, table: pd.DataFrame) -> Settled:
-    """Return the record that a folder without one would have. `table` has all its runs."""
+def settled_of(folder: Path, table: pd.DataFrame) -> Settled:
+    """Return a folder's record, or derive the one that it would have. `table` has all its runs."""
+    if settled := read_settled(folder):
+        return settled
     if table["tuned"].any() and is_finished(folder):
         with suppress(ValueError):  # Without a suite that can be read, nothing is known.
-            suite, shown = msgspec.convert(read_suite(folder), Suite), _current_runs(table)
-            if not suite.is_tuned:
-                shown = shown[is_of_suite(shown, suite)]
-            return Settled.of_earlier_release(suite, table, shown)
+            suite, answers = msgspec.convert(read_suite(folder), Suite), found_by_searches(table)
+            shown = answers[~(answers["former_rate"] > 0)]
+            of_suite = shown if suite.is_tuned else shown[is_of_suite(shown, suite)]
+            return of_earlier_release(suite, table, answers, of_suite)
     return NOTHING_SETTLED
 
 
@@ -234,10 +238,10 @@ def is_of_last_suite(table: pd.DataFrame, folder: str | Path | None) -> "pd.Seri
 
     If there is no suite that can be read, this is true for all runs.
     """
-    if folder is not None:
-        with suppress(ValueError):
-            return is_of_suite(table, msgspec.convert(read_suite(folder), Suite))
-    return pd.Series(data=True, index=table.index)
+    document = {}
+    with suppress(ResultsError):
+        document = read_suite(folder) if folder is not None else {}
+    return is_of_stored_suite(table, document)
 
 
 def all_runs(folder: str | Path) -> pd.DataFrame:
@@ -258,7 +262,8 @@ def all_runs(folder: str | Path) -> pd.DataFrame:
     presentations.load(folder)  # The labels and colours of the user's protocols.
     table = with_bottlenecks(_in_normal_form(with_derived_costs(table, folder)))
     with suppress(ValueError):  # The runs can be read without their suite.
-        suite_order.remember(table, read_suite(folder))
+        settled = read_settled(folder) or NOTHING_SETTLED
+        suite_order.remember(table, read_suite(folder), settled.reference_rate_rps)
     return table
 
 
@@ -503,7 +508,7 @@ class StoredRuns:
         if other_suites := set(table["suite"]) - {self._suite.name}:
             reason = f"holds results of the suite {other_suites.pop()}, not of {self._suite.name}"
             raise ResultsError(f"{self.folder}: {reason}; choose another folder")
-        self.settled = read_settled(self.folder) or _settled_by_earlier_release(self.folder, table)
+        self.settled = settled_of(self.folder, table)
         # Confidence intervals depend on the precision that the suite asks for. So all rows get
         # the precision of the suite that is run last.
         self._merged_table = arrow(table.assign(precision=self._suite.precision))
@@ -528,7 +533,7 @@ class StoredRuns:
         rows = [row for row in runs_in(table) if row["run_id"] not in misplaced]
         if retries_trials:
             rows = [row for row in rows if row["outcome"] == OK or row["peak_role"] != TRIAL]
-        return Answers(rows, self.settled.continued_by(self._suite, rows))
+        return Answers(rows, self.settled.continued_by(self._suite))
 
     def outcomes(self) -> dict[str, str]:
         """Return the outcome of each run that has one, by run_id."""
@@ -668,20 +673,17 @@ class ResultsWriter(StoredRuns):
             rows = [row for row in rows if row["run_id"] in changed]
             self._merge([row | {"former_rate": marks[row["run_id"]]} for row in rows])
 
-    def settle(self, suite_run_ids: Collection[str] | None = None) -> None:
-        """Record that all runs of the suite's searches have been tried; see `Settled`.
-
-        Without `suite_run_ids`, all runs that count belong to the suite, as with `paxoscope tune`.
-        """
+    def settle(self, run_ids: Collection[str]) -> None:
+        """Record that the suite's searches have ended with these runs; see `Settled`."""
         table = self.table()
-        if table.empty or not table["tuned"].any():
-            return
-        if suite_run_ids is None:
-            suite_run_ids = set(_current_runs(table)["run_id"])
-        settled = Settled.of(self._suite, table, suite_run_ids)
-        # Keep the wording of an unchanged suite, which a rerun extends by the reference rate.
-        if loads := self.answers().settled.loads:
-            settled = msgspec.structs.replace(settled, loads=loads)
+        if run_ids and table["tuned"].any():
+            self._save_settled(self.settled.after(self._suite, table, run_ids))
+
+    def save_reference_rate(self, rate_rps: float) -> None:
+        """Tell readers at which rate to read the price; 0 if the suite does not choose it."""
+        self._save_settled(replace(self.settled, reference_rate_rps=rate_rps))
+
+    def _save_settled(self, settled: Settled) -> None:
         if settled != self.settled:
             self.settled = settled
             write_settled(self.folder, settled)

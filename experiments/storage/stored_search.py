@@ -6,7 +6,7 @@ repeats the same settings.
 """
 
 from collections.abc import Collection, Iterator
-from itertools import chain
+from itertools import chain, compress
 from typing import NamedTuple, Self
 
 from msgspec.structs import replace
@@ -63,11 +63,11 @@ class StoredSearch:
     def find(cls, suite: Suite, asked: RunConfig, fixed: Collection[str], answers: Answers) -> Self:
         """Return the stored search of a point. Prefer a settled one, even of an earlier release.
 
-        Earlier releases chose other settings than today's search, so their `tuned` differs. Their
-        search counts if it kept the user's settings, and chose all others that its release could.
+        The `tuned` of an earlier release may lack settings that only later searches choose, or have
+        further ones. Its search still counts, unless it chose a setting that the user now gives.
         """
         todays = cls(suite, asked, fixed, answers)
-        for tuned, revision in () if todays.is_settled else answers.methods:
+        for tuned, revision in () if todays.is_settled else answers.tuned_at_peaks:
             keys = {*tuned.split()}
             has_chosen_all = {*asked.tuned.split()} <= {*keys, *revision_of(revision).unsearched}
             if tuned != asked.tuned and has_chosen_all and keys.isdisjoint(fixed):
@@ -78,7 +78,10 @@ class StoredSearch:
 
     @property
     def trials(self) -> list[tuple[RunConfig, Run]]:
-        """The settings and the row of each trial. A failure counts only as the last trial."""
+        """The settings and the row of each trial.
+
+        A failed trial ends a search. If later trials exist, it was replaced, and is left out.
+        """
         return [
             (config, rows[0])
             for config, rows in self._trials
@@ -91,14 +94,6 @@ class StoredSearch:
         peaks = self._attempts[AT]
         return bool(self._trials) and any(each.is_among(self._settled.run_ids) for each in peaks)
 
-    @property
-    def has_new_runs(self) -> bool:
-        """Whether any run at the peak or at a load has succeeded since a command has finished."""
-        rows = (row for each in chain(*self._attempts.values()) for row in each.rows)
-        return any(
-            row["outcome"] == OK and row["run_id"] not in self._settled.run_ids for row in rows
-        )
-
     def attempts(self, role: str, load: float = 0) -> list[StoredAttempt]:
         """Return the attempts at one question, the oldest first."""
         return [attempt for attempt in self._attempts[role] if attempt.load == load]
@@ -107,18 +102,21 @@ class StoredSearch:
         """Return the client counts, or the request rates, that have an attempt."""
         return {attempt.load for attempt in self._attempts[role]}
 
-    def final_loads(self, role: str, peak: RunConfig) -> list[float]:
+    def final_loads(self, peak: RunConfig) -> tuple[float, ...]:
         """Return the ascending loads of a peak, if the same suite has finished with that peak."""
-        if self._settled.loads is None:
-            return []
-        run_ids = self._settled.suite_run_ids
-        if not any(each.config == peak and each.is_among(run_ids) for each in self._attempts[AT]):
-            return []
-        return sorted({each.load for each in self._attempts[role] if each.is_among(run_ids)})
+        rows = (row for each in self._attempts[AT] if each.config == peak for row in each.rows)
+        stored = (self._settled.loads_by_peak.get(row["run_id"]) for row in rows)
+        return next(filter(None, stored), ())
 
     def is_precise(self, attempt: StoredAttempt) -> bool:
         """Return whether an attempt is known to be long enough for a precision."""
-        return self._settled.is_precise and attempt.is_among(self._settled.suite_run_ids)
+        return attempt.is_among(self._settled.precise_run_ids)
+
+    def has_new_runs(self, points: Collection[RunConfig]) -> bool:
+        """Return whether any of these points has a run that has succeeded, but is not settled."""
+        attempts = (each for each in chain(*self._attempts.values()) if each.config in points)
+        succeeded = (row for each in attempts for row in each.rows if row["outcome"] == OK)
+        return any(row["run_id"] not in self._settled.run_ids for row in succeeded)
 
     def _read_trials(self, run_length: RunLength) -> list[StoredAttempt]:
         trials = []
@@ -128,15 +126,12 @@ class StoredSearch:
         return trials
 
     def _read(self, asked: RunConfig) -> Iterator[StoredAttempt]:
-        """Yield the attempts in one role. One that has only failed is left to the planner."""
-        for rows in self._answers.attempts_like(asked):
-            config = next(filter(None, (self._settings_of(row, asked) for row in rows)), None)
-            if config is not None:
-                attempt = StoredAttempt(config, rows)
-                has_succeeded = any(row["outcome"] == OK for row in rows)
-                is_final = attempt.is_among(self._settled.suite_run_ids)
-                if has_succeeded or is_final or asked.peak_role == TRIAL:
-                    yield attempt
+        """Yield the attempts in one role. The planner decides about one that has only failed."""
+        for of_all_seeds in self._answers.attempts_like(asked):
+            configs = [self._settings_of(row, asked) for row in of_all_seeds]
+            rows = list(compress(of_all_seeds, configs))
+            if any(asked.peak_role == TRIAL or row["outcome"] == OK for row in rows):
+                yield StoredAttempt(next(filter(None, configs)), rows)
 
     def _settings_of(self, row: Run, asked: RunConfig) -> RunConfig | None:
         """Return `asked` with the choices of a run; None if that is not the run's point.

@@ -25,12 +25,18 @@ SHOWN_CHOICES = settings_with(Trait.SHOWN)
 """The settings that a search for the peak chooses, and that descriptions show beside `clients`."""
 
 
-class NearPeak(NamedTuple):
-    """The runs that tell which windows suit an open loop near its peak."""
+class WalkStart(NamedTuple):
+    """What the measured part of a curve says about the windows of a further rate."""
 
     peak: RunConfig
-    previous: RunConfig | None
-    """The run at the next lower rate whose final windows differ from the peak's."""
+    below: RunConfig | None
+    """The run at the nearest measured rate below, with its final windows."""
+    below_latency_ms: float
+    """Its ranked percentile, or 0."""
+    ranks_by_p99: bool
+    """Whether the suite asks about the tail of the latency, rather than its median."""
+    is_light: bool
+    """Whether the load is so light that any wide windows will do."""
 
 
 class RunSpec(NamedTuple):
@@ -48,7 +54,8 @@ class RunSpec(NamedTuple):
     """
     has_final_windows: bool = False
     """Whether its planned windows are already chosen, so that it needs no pilots."""
-    near_peak: NearPeak | None = None
+    walk: WalkStart | None = None
+    """Set for a rate of `load = "auto"`, whose windows follow from its curve."""
 
     def with_windows_of(self, earlier: RunConfig) -> "RunSpec":
         """Return this run with its planned windows taken from an earlier one."""

@@ -33,6 +33,8 @@ class Revision(NamedTuple):
     """The settings whose default follows from other settings."""
     planned: tuple[str, ...] = ("window", "dissemination_window", "clients")
     """The settings that the planner chooses. Without any, it does not choose run lengths either."""
+    prices_at_light_load: bool = True
+    """Whether `load = "auto"` compares latency at light load, instead of near half the peak."""
     equalizes_hosts: bool = True
     """Whether `load = "auto"` pins real hosts and waits for followers, unless the user decides."""
     unsearched: tuple[str, ...] = ()
@@ -64,7 +66,8 @@ class Revision(NamedTuple):
 
 
 # Each revision states how it differs from its successor.
-_R7 = Revision(7)
+_R8 = Revision(8)
+_R7 = _R8._replace(number=7, prices_at_light_load=False)
 _R6 = _R7._replace(number=6, equalizes_hosts=False, tunes_automatic_load=False)
 _R5 = _R6._replace(
     number=5,
@@ -80,7 +83,7 @@ _R1 = _R2._replace(
     unsearched=("batch_delay_ms", "dissemination_batch_delay_ms"),
 )
 _R0 = _R1._replace(number=0, has_random_elections=False)
-REVISIONS = (_R0, _R1, _R2, _R3, _R4, _R5, _R6, _R7)
+REVISIONS = (_R0, _R1, _R2, _R3, _R4, _R5, _R6, _R7, _R8)
 
 REVISION = REVISIONS[-1].number
 """The current revision. It grows whenever the same settings come to describe a different run."""
@@ -179,6 +182,8 @@ def upgraded(suite: dict[str, Any]) -> dict[str, Any]:
         suite = suite | {"revision": 6}
     if suite.get("revision") == 6 and not suite.get("load"):
         suite = suite | {"revision": 7}
+    if suite.get("revision") == 7 and not suite.get("load"):
+        suite = suite | {"revision": 8}
     return suite
 
 

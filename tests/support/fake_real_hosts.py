@@ -1,4 +1,4 @@
-"""Made-up unmodelled hosts, whose CPU is always busy, and which gain from larger batches."""
+"""Made-up unmodelled hosts, whose CPU is busy far below their peak, and which gain from batches."""
 
 from collections.abc import Callable
 from pathlib import Path
@@ -36,7 +36,8 @@ def served(config: RunConfig, rate_rps: float | None = None, **timeline: float) 
     replies["completed"], replies["latency_ms_sum"] = completed, 1e3 * latency_s * completed
     replies["outstanding"] = round(rate_rps * latency_s)
     histogram["count"], histogram["bucket"] = completed, buckets_of(np.array([latency_s]))[0]
-    result.tables["counters"]["cpu_s"] = 0.99 * BIN_S
+    unbatched_share = (config.arrival_rate_rps or np.inf) / (0.4 * PEAKS_RPS[config.protocol])
+    result.tables["counters"]["cpu_s"] = min(0.99, unbatched_share) * BIN_S
     for column, value in timeline.items():
         replies[column] = value
     return result

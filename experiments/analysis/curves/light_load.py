@@ -16,7 +16,12 @@ _IDLE_ACTORS_CORES = 0.03
 
 def is_busy(row: RunOrPoint) -> bool:
     """Return whether a resource of a run or a point was over a third busy, above its idle load."""
-    return row["busiest_share"] - _idle_share(row) > BUSY_SHARE
+    return busy_share(row) > BUSY_SHARE
+
+
+def busy_share(row: RunOrPoint) -> float:
+    """Return the utilization of the busiest resource above its idle load; nan if it is unknown."""
+    return row["busiest_share"] - _idle_share(row)
 
 
 def _idle_share(row: RunOrPoint) -> float:

@@ -60,7 +60,6 @@ def advise(
     ):
         rounds = _AdvicePlan(replace(computed, designs=designs), peaks, results, on_change)
         runner.drive(rounds, results)
-        results.settle()
     return rounds.advice
 
 
@@ -103,7 +102,9 @@ class _AdvicePlan(StagedPlan):
         stage = plan_of(suite, self._results)
         yield stage
         names = {case.name for case in cases}
-        for row in rows_of(expand(stage.suite), self._results).values():  # Also earlier runs.
+        rows = rows_of(expand(stage.suite), self._results).values()  # Also earlier runs.
+        self._results.settle({row["run_id"] for row in rows})
+        for row in rows:
             if row["case"] in names:
                 self._add(row)
         self._publish()

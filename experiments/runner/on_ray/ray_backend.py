@@ -229,7 +229,7 @@ class RayBackend:
         if self._is_cluster and selectors not in self._round_trips_s:
             self._round_trips_s[selectors] = round_trip_s(selectors)
         distance_s = self._round_trips_s.get(selectors, 0.0)
-        config = with_piloted_windows_isolated(run.config, distance_s, run.near_peak)
+        config = with_piloted_windows_isolated(run.config, distance_s, run.walk)
         return run._replace(config=config, has_final_windows=True)
 
     def _restart_ray(self) -> None:

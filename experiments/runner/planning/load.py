@@ -31,9 +31,8 @@ class Load(NamedTuple):
 def expected_load(config: RunConfig) -> Load:
     """Return the highest load that the clients, their rate, the window and the capacity allow."""
     path = request_path(config)
-    to_clients_s, to_quorum_s = leader_round_trips_s(config)
-    in_hosts_s = path.in_hosts.plus(margins.UNDER_LOAD).seconds(to_quorum_s, sync_s(config))
-    latency_s = to_clients_s + in_hosts_s
+    _, to_quorum_s = leader_round_trips_s(config)
+    latency_s = typical_latency_s(config)
     windows = {key: getattr(config, key) for key in WINDOWS}
     capacity_rps = capacity_of(config, **windows).throughput_rps
     limits_rps = [config.clients / latency_s, config.arrival_rate_rps or math.inf, capacity_rps]
@@ -46,6 +45,13 @@ def expected_load(config: RunConfig) -> Load:
     if are_all_clients_waiting:  # Then Little's law applies.
         latency_s = config.clients / rate_rps
     return Load(rate_rps, latency_s, rate_rps / capacity_rps)
+
+
+def typical_latency_s(config: RunConfig) -> float:
+    """Return the time that a request of an average client spends on round trips and syncs."""
+    to_clients_s, to_quorum_s = leader_round_trips_s(config)
+    in_hosts = request_path(config).in_hosts.plus(margins.UNDER_LOAD)
+    return to_clients_s + in_hosts.seconds(to_quorum_s, sync_s(config))
 
 
 def capacity_of(config: RunConfig, **changes: int) -> Capacity:

@@ -52,6 +52,9 @@ BATCHES_PER_BUSY_HOST = 2
 DELAY_LATENCY_SHARE = 1 / 8
 """At the peak, batches that need a delay to fill wait for at least this share of the latency."""
 
+HIDDEN_DELAY_SHARE = 0.01
+"""A rate of `load = "auto"` may get batch delays of this share of its latency."""
+
 DELAY_MS_MIN = 0.1
 """Below the peak, a batch delay is only set if it would be at least this long."""
 
@@ -138,6 +141,9 @@ REAL_BURSTS = 12
 
 REAL_POINT_DURATION_S = 5.0
 """A peak or a rate on real hosts is measured for at least this long, to even out brief stalls."""
+
+REAL_REFERENCE_DURATION_S_MAX = 10.0
+"""The reference rate on real hosts is measured for at most this long. Its median needs no more."""
 
 REAL_WARMUP_S_MIN = 1.0
 """The shortest warm-up on Ray, where processes are slow at first."""

@@ -5,20 +5,25 @@ from collections.abc import Iterable, Sequence
 
 from msgspec.structs import replace
 
+from actors.notation.formatting import round_significant
 from actors.runtime.metrics import end_of_bin_s
 from actors.services.kv_filling import filling_requests, preloaded_keys
-from experiments.analysis.reference_rate import REFERENCE_SHARE_MAX
+from experiments.model.capacity import batch_settings
 from experiments.runner.planning import margins
+from experiments.runner.planning.load import typical_latency_s
+from experiments.runner.planning.path import (
+    leader_round_trips_s,
+    longest_round_trip_s,
+    request_path,
+)
 from experiments.runner.planning.sizing import Sizing, round_up
 from experiments.schema.bottleneck import DELAYS
 from experiments.schema.peak_roles import RATE
+from experiments.storage.half_peak_rate import REFERENCE_SHARE_MAX
 from experiments.suite.run_config import WINDOWS, RunConfig
 
 CURVE_SHARES = (0.6, 0.8, 0.9)
 """The further rates of a whole curve, as shares of a peak."""
-
-NEAR_PEAK_SHARE = 0.7
-"""A rate from this share of the peak is near it. It lies between two of the `CURVE_SHARES`."""
 
 MERGE_FACTOR = 1.05
 """Rates that differ by less than this factor are merged."""
@@ -62,11 +67,24 @@ def at_rate(peak: RunConfig, peak_rps: float, rate_rps: float) -> RunConfig:
     config = replace(peak, arrival_rate_rps=rate_rps, peak_role=RATE, planned=windows)
     config = sizing.change(config, {key: getattr(defaults, key) for key in _NOT_INHERITED})
     unloaded_s = sizing.unloaded_latency_s(config, peak_rps)
-    latency_s = margins.OPEN_LOOP_LATENCY_FACTOR * unloaded_s
     # The peak's clients saturate the hosts, so a request that finds none free would queue anyway.
     in_flight_max = margins.SPARE_CLIENTS_LATENCIES * min(rate_rps, peak_rps) * unloaded_s
     pool = {"clients": max(peak.clients, round_up(in_flight_max))}
-    return sizing.change(config, {**pool, **_times_s(config, peak_rps, latency_s)})
+    config = sizing.change(config, {**pool, **_times_s(config, peak_rps, unloaded_s)})
+    return config if sizing.has_real_hosts else sizing.change(config, _batch_delays_ms(config))
+
+
+def _batch_delays_ms(config: RunConfig) -> dict[str, float]:
+    """Return the batch delays that are too short to notice, if they would batch any requests.
+
+    Across regions, hundreds of requests arrive in one latency. A message for each of them would
+    only make the simulation slow.
+    """
+    delay_s = margins.HIDDEN_DELAY_SHARE * typical_latency_s(config)
+    if delay_s * config.arrival_rate_rps < 2 * batch_settings(config).hosts:
+        return {}
+    keys = {batch_settings(config).delay, "batch_delay_ms"}
+    return dict.fromkeys(keys, round_significant(1e3 * delay_s, 1))
 
 
 def on_real_hosts(config: RunConfig, peak: RunConfig, peak_rps: float) -> RunConfig:
@@ -82,7 +100,7 @@ def on_real_hosts(config: RunConfig, peak: RunConfig, peak_rps: float) -> RunCon
     return replace(config, planned="", **{key: getattr(peak, key) for key in WINDOWS})
 
 
-def _times_s(config: RunConfig, peak_rps: float, latency_s: float) -> dict[str, float]:
+def _times_s(config: RunConfig, peak_rps: float, unloaded_s: float) -> dict[str, float]:
     """Return a warm-up and a duration that are enough for the median and the p99."""
     rate_rps = min(config.arrival_rate_rps, peak_rps)
     utilization = min(rate_rps / peak_rps, margins.QUEUE_UTILIZATION_MAX)
@@ -90,6 +108,7 @@ def _times_s(config: RunConfig, peak_rps: float, latency_s: float) -> dict[str, 
         margins.OPEN_LOOP_ARRIVALS_FACTOR * margins.OPEN_LOOP_REQUESTS_MIN,
         margins.QUEUE_REQUESTS / (1 - utilization),
     )
+    latency_s = _longest_latency_s(config, unloaded_s, utilization)
     duration_s = max(requests / rate_rps, margins.MEASURED_LATENCIES * latency_s)
     relaxation_s = 1 / (1 - utilization) ** 2 / rate_rps  # The time until a queue is steady.
     warmup_s = margins.WARMUP_LATENCIES * max(latency_s, relaxation_s)
@@ -98,6 +117,20 @@ def _times_s(config: RunConfig, peak_rps: float, latency_s: float) -> dict[str, 
         duration_s = max(duration_s, 2 * margins.REAL_WARMUP_S_MIN)
     warmup_s += _requests_before_steady(config) / rate_rps
     return {"warmup_s": end_of_bin_s(warmup_s), "duration_s": end_of_bin_s(duration_s)}
+
+
+def _longest_latency_s(config: RunConfig, unloaded_s: float, utilization: float) -> float:
+    """Return an upper estimate of the farthest client's latency, queues included.
+
+    Only the hosts' work queues. The time on the network is the same at any load, and of its round
+    trips, only the client's own may span the longest distance. The others go to the nearest quorum.
+    """
+    path, longest_s = request_path(config), longest_round_trip_s(config)
+    work_s = unloaded_s - path.total.round_trips * longest_s
+    _, to_quorum_s = leader_round_trips_s(config)
+    travel_s = longest_s + path.in_hosts.round_trips * to_quorum_s
+    queueing = max(margins.OPEN_LOOP_LATENCY_FACTOR, 1 / (1 - utilization))
+    return min(travel_s + queueing * work_s, margins.OPEN_LOOP_LATENCY_FACTOR * unloaded_s)
 
 
 def _requests_before_steady(config: RunConfig) -> float:

@@ -84,10 +84,22 @@ def _pool_size(config: RunConfig) -> int:
 
 
 def unbatched_capacity_rps(config: RunConfig) -> float:
-    """Return the capacity if each request has a batch and an instance of its own."""
-    one_request = {batch_settings(config).size: 1}
-    unbatched = capacity_of(config, window=WINDOW_MAX, dissemination_window=1, **one_request)
-    return unbatched.throughput_rps
+    """Return the capacity if no two requests share a batch, an instance, an ack or a sync.
+
+    That is how requests travel at light load. With dissemination, the cost model lets the windows
+    of all hosts share their acks. Doubling these windows halves that part of a request's cost, and
+    so reveals it. An unbatched request bears it once for each host. That errs on the low side
+    for a protocol that sends its acks only to a batch's origin.
+    """
+    single = {"batch_bytes_max": 1, "dissemination_batch_bytes_max": 1, "window": WINDOW_MAX}
+    request_s, with_half_acks_s = (
+        1 / capacity_of(config, dissemination_window=window, **single).throughput_rps
+        for window in (1, 2)
+    )
+    if batch_settings(config).disseminates:
+        request_s += (config.replicas - 1) * 2 * (request_s - with_half_acks_s)
+    syncs_s = sync_s(config) * find_protocol(config.protocol).syncs_of_a_request
+    return 1 / busiest_s if (busiest_s := max(request_s, syncs_s)) else math.inf
 
 
 def _batches_per_s(config: RunConfig) -> float:
@@ -95,6 +107,8 @@ def _batches_per_s(config: RunConfig) -> float:
     wide = replace(config, window=WINDOW_MAX, dissemination_window=margins.OPEN_BATCHES_MAX)
     load = expected_load(wide)
     arriving_together = 1 if config.arrival_rate_rps else config.requests_per_piece
-    affordable_per_s = (1 - load.utilization) * unbatched_capacity_rps(config)
+    one_request = {batch_settings(config).size: 1}
+    smallest = capacity_of(config, window=WINDOW_MAX, dissemination_window=1, **one_request)
+    affordable_per_s = (1 - load.utilization) * smallest.throughput_rps
     full_per_s = load.rate_rps / max(1, open_batches(config)[0])
     return max(full_per_s, min(load.rate_rps / arriving_together, affordable_per_s))

@@ -42,8 +42,10 @@ class Corrections:
 
         `made` is the number of corrections that have led to `point`.
         """
+        settled_ids = self.answers.settled.run_ids
         for _ in range(made, CORRECTIONS_MAX):
-            fixes = (self._fixes.get(row["run_id"]) for row in self.valid_rows(point))
+            run_ids = (row["run_id"] for row in self.valid_rows(point))
+            fixes = (self._fixes.get(each) for each in run_ids if each not in settled_ids)
             attempts = (correct(point, fix) for fix in fixes if fix)
             if (corrected := next(filter(None, attempts), None)) is None:
                 break
@@ -59,17 +61,12 @@ class Corrections:
 
     @cached_property
     def _fixes(self) -> dict[str, Change]:
-        """The change that clears all warnings about a run that is not settled, by run_id."""
-        rows, settled_ids = self.answers.rows, self.answers.settled.run_ids
-        # Some rules compare runs, so they need the settled ones too.
+        """The change that clears all warnings about a run, by run_id."""
+        rows = self.answers.rows
         measured = [row for row in rows.values() if row["peak_role"] in (AT, *LOWER_LOADS)]
-        if all(row["run_id"] in settled_ids for row in measured):
-            return {}
         warnings = at_percentile(check_results(pd.DataFrame(measured)))
-        is_fixed = [
-            run_id not in settled_ids and self._invalidates(RULES[name], rows[run_id])
-            for name, run_id in zip(warnings["rule"], warnings["run_id"], strict=True)
-        ]
+        pairs = zip(warnings["rule"], warnings["run_id"], strict=True)
+        is_fixed = [self._invalidates(RULES[name], rows[run_id]) for name, run_id in pairs]
         return {
             str(run_id): _merged(summary.fix for summary in group_by_rule(of_run))
             for run_id, of_run in warnings.loc[is_fixed].groupby("run_id")

@@ -1,7 +1,8 @@
 """The plan of `load = "auto"`: find each peak, then offer all protocols the same request rates.
 
-The steps are the peaks, the reference rate, and the other rates in ascending order. A protocol's
-curve ends at its first overload. With a latency limit, the probes of `rate_search` follow.
+The steps are the peaks, the reference rate (`light_rate`), and the other rates in ascending order.
+A protocol's curve ends at its first overload. With a latency limit, the probes of `rate_search`
+follow.
 
 The rates follow from the earliest run at each peak, so they stay the same when the suite resumes or
 gets more repeats, unless one of these corrects the peak. A finished suite keeps the rates that it
@@ -10,29 +11,30 @@ has, even if they were chosen by another rule.
 
 import math
 import statistics
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import chain, zip_longest
 from operator import attrgetter
 
 from msgspec.structs import replace
 
-from experiments.analysis.reference_rate import reference_rate_rps
 from experiments.runner.plan import Forecast
 from experiments.runner.planning import margins
 from experiments.runner.planning.load import expected_load
-from experiments.runner.planning.rates import NEAR_PEAK_SHARE, curve_rates_rps
+from experiments.runner.planning.rates import CURVE_SHARES, curve_rates_rps
+from experiments.runner.search.light_rate import has_model, light_limit_rps, light_rate_rps
 from experiments.runner.search.peak_search import PeakPlan, Search, with_points
 from experiments.runner.search.rate_search import PROBES_MEAN, RateSearch
-from experiments.schema.peak_roles import RATE
-from experiments.schema.rows import Run
+from experiments.schema.measures import MEDIAN, P99
+from experiments.schema.rows import Run, cell
 from experiments.storage.answers import Answers
+from experiments.storage.half_peak_rate import half_peak_rate_rps
 from experiments.suite import RunSpec, Suite, run_of
-from experiments.suite.expansion import NearPeak
-from experiments.suite.run_config import WINDOWS, RunConfig, config_of
+from experiments.suite.definition import PERCENTILE_COLUMNS
+from experiments.suite.expansion import WalkStart
+from experiments.suite.run_config import RunConfig, config_of
 
 _RATE = "arrival_rate_rps"
-_windows = attrgetter(*WINDOWS)
 
 
 class EqualLoadPlan(PeakPlan):
@@ -43,7 +45,21 @@ class EqualLoadPlan(PeakPlan):
         self._asked = suite
         self._rate_search = RateSearch(suite, answers.rows)
         self._final_rates = self._stored_rates()
+        self._final_reference_rps = answers.settled.reference_rate_rps
         self._open_loops = self._forecast_open_loops() if self.ready() else [*self.after_steps()]
+
+    @property
+    def reference_rate_rps(self) -> float:
+        """The light rate, or the suite's preferred one; 0 for an older folder or given rates."""
+        if self._final_rates:
+            return self._final_reference_rps
+        peaks_rps = self._peaks_rps()
+        if not self.suite.rules.prices_at_light_load or all(map(self._given_rps, peaks_rps)):
+            return 0.0
+        preferred_rps = self.suite.reference_rate_rps
+        if half_peak_rate_rps(peaks_rps.values(), preferred_rps) == preferred_rps:
+            return preferred_rps
+        return light_rate_rps(peaks_rps)
 
     def steps(self) -> list[list[RunConfig]]:
         """Return the peaks so far and, once all are known, the n-th rate of each curve."""
@@ -78,18 +94,40 @@ class EqualLoadPlan(PeakPlan):
             peak_rps, probes = _expected_peak_rps(search), self._probes(search, curve)
             runs = self.suite.repeats * (PROBES_MEAN - len(probes))
             if runs > 0 and not all(map(self._rate_search.measured, [*curve, *probes])):
-                typical = run_of(self.suite, search.at_rate(peak_rps, NEAR_PEAK_SHARE * peak_rps))
+                typical = run_of(self.suite, search.at_rate(peak_rps, CURVE_SHARES[1] * peak_rps))
                 yield Forecast(typical, runs, may_grow=True, may_be_stored=True)
 
     def with_earlier_results(self, runs: Iterable[RunSpec]) -> list[RunSpec]:
-        """Tell each open loop near a peak between which windows its pilots should look."""
-        hints = {
-            run_of(self.suite, point, repeat).run_id: near_peak
+        """Tell each open loop what the lower rates of its curve say about its windows."""
+        reference_rps = self.reference_rate_rps
+        starts = {
+            run_of(self.suite, point, repeat).run_id: start
             for search, curve in self._curves().items()
-            for point, near_peak in _near_peak(search, curve)
+            for point, start in self._walk(search, curve, reference_rps)
             for repeat in range(self.suite.repeats)
         }
-        return [run._replace(near_peak=hints.get(run.run_id)) for run in runs]
+        return [run._replace(walk=starts.get(run.run_id)) for run in runs]
+
+    def _walk(
+        self, search: Search, curve: Sequence[RunConfig], reference_rps: float
+    ) -> Iterator[tuple[RunConfig, WalkStart]]:
+        """Yield the points of a curve with the start of their window walk.
+
+        Pilots know too little about real hosts, so there only the reference rate gets one.
+        """
+        tail_measures = {*PERCENTILE_COLUMNS.values()} - {MEDIAN}
+        by_p99 = bool(self.suite.p99_limit_ms) or self.suite.measure in tail_measures
+        light_rps = light_limit_rps(search, _expected_peak_rps(search))
+        start = WalkStart(search.peak, None, 0.0, by_p99, is_light=False)
+        for point in sorted(curve, key=attrgetter(_RATE)):
+            # Without a model, only the reference rate is checked by its counters.
+            is_checked = has_model(search) or point.arrival_rate_rps == reference_rps
+            is_light = is_checked and point.arrival_rate_rps <= light_rps
+            if is_light or not search.is_on_real_hosts:
+                yield point, start._replace(is_light=is_light)
+            for row in search.valid_rows(point)[:1]:
+                latency_ms = cell(row, P99 if by_p99 else MEDIAN)
+                start = start._replace(below=config_of(row), below_latency_ms=latency_ms)
 
     def _curves(self) -> dict[Search, list[RunConfig]]:
         """Return the open loops of each search that has not failed."""
@@ -97,70 +135,69 @@ class EqualLoadPlan(PeakPlan):
         return {search: curve + self._probes(search, curve) for search, curve in curves}
 
     def _probes(self, search: Search, curve: Sequence[RunConfig]) -> list[RunConfig]:
-        # Further repeats may move a final curve's p99 across the limit.
-        if not self.suite.p99_limit_ms or (self._final_rates and not search.stored.has_new_runs):
+        # A final curve needs no probes, unless further repeats have moved its p99.
+        is_final = self._final_rates and not search.stored.has_new_runs([search.peak, *curve])
+        if not self.suite.p99_limit_ms or is_final:
             return []
         at_rate = partial(search.at_rate, _expected_peak_rps(search))
         return list(self._rate_search.probes(search.peak, curve, at_rate))
 
-    def _stored_rates(self) -> dict[Search, list[float]]:
+    def _peaks_rps(self) -> dict[Search, float]:
+        """Return the peak of each search that has not failed."""
+        peaks_rps = {search: _expected_peak_rps(search) for search in self.searches}
+        return {search: rps for search, rps in peaks_rps.items() if not math.isnan(rps)}
+
+    def _given_rps(self, search: Search) -> list[float]:
+        return [float(rate) for rate in self._asked.values_of(_RATE, search.peak.case) if rate]
+
+    def _stored_rates(self) -> dict[Search, tuple[float, ...]]:
         """Return the rates with which this suite has finished; none if any peak has changed."""
-        found = (search for search in self.searches if not math.isnan(_expected_peak_rps(search)))
-        rates_rps = {search: search.stored.final_loads(RATE, search.peak) for search in found}
+        rates_rps = {each: each.stored.final_loads(each.peak) for each in self._peaks_rps()}
         return rates_rps if all(rates_rps.values()) else {}
 
     def _fixed_curves(self) -> dict[Search, list[RunConfig]]:
         """Return the open loops that the peaks or the user determine, or that are final."""
-        peaks_rps = {search: _expected_peak_rps(search) for search in self.searches}
-        found = {search: rps for search, rps in peaks_rps.items() if not math.isnan(rps)}
-        if not found:
+        if not (peaks_rps := self._peaks_rps()):
             return {}
-        if self._final_rates:
-            return {
-                search: [search.at_rate(found[search], rate_rps) for rate_rps in rates_rps]
-                for search, rates_rps in self._final_rates.items()
-            }
-        # Hosts without a peak get only the rates that all curves share.
-        lowest_rps = min(found.values())
-        ends_rps = [rps if search.has_peak else lowest_rps for search, rps in found.items()]
+        reference_rps = self.reference_rate_rps
+        automatic = {} if self._final_rates else self._automatic_rates_rps(peaks_rps, reference_rps)
         curves = {}
-        for search, rates_rps in zip(found, self._automatic_rates_rps(ends_rps), strict=True):
-            given = [float(rate) for rate in self._asked.values_of(_RATE, search.peak.case) if rate]
-            if given:
-                curves[search] = [search.at_rate(found[search], rate_rps) for rate_rps in given]
-            else:
-                curves[search] = list(_up_to_overload(search, found[search], rates_rps))
+        for search, peak_rps in peaks_rps.items():
+            fixed_rps = self._final_rates.get(search) or self._given_rps(search)
+            points = (
+                search.at_rate(peak_rps, rate_rps, is_reference=rate_rps == reference_rps)
+                for rate_rps in fixed_rps or automatic[search]
+            )
+            curves[search] = list(points if fixed_rps else _up_to_overload(search, points))
         return curves
 
-    def _automatic_rates_rps(self, peaks_rps: Sequence[float]) -> list[list[float]]:
-        """Return the rates for each peak: a whole curve if only the protocol varies."""
-        reference_rps = reference_rate_rps(peaks_rps, self.suite.reference_rate_rps)
-        if not self.suite.varies_only_protocol():
-            return [[reference_rps]] * len(peaks_rps)
-        return [[reference_rps, *rates_rps] for rates_rps in curve_rates_rps(peaks_rps)]
+    def _automatic_rates_rps(
+        self, peaks_rps: Mapping[Search, float], reference_rps: float
+    ) -> dict[Search, list[float]]:
+        """Return the ascending rates for each peak: a whole curve if only the protocol varies.
+
+        All get the reference rate, and the one of release 1.1, which a baseline may have.
+        """
+        # Hosts without a peak get only the rates that all curves share.
+        lowest_rps = min(peaks_rps.values())
+        ends_rps = [rps if search.has_peak else lowest_rps for search, rps in peaks_rps.items()]
+        shared_rps = {half_peak_rate_rps(ends_rps, self.suite.reference_rate_rps)}
+        if reference_rps:
+            shared_rps = {reference_rps, half_peak_rate_rps(ends_rps)}
+        is_whole = self.suite.varies_only_protocol()
+        own_rps = curve_rates_rps(ends_rps) if is_whole else [[] for _ in ends_rps]
+        pairs = zip(peaks_rps, own_rps, strict=True)
+        return {search: sorted({*shared_rps, *rates_rps}) for search, rates_rps in pairs}
 
 
-def _near_peak(search: Search, curve: Sequence[RunConfig]) -> Iterator[tuple[RunConfig, NearPeak]]:
-    """Yield each point of a curve that is near the peak, with the runs that bound its windows."""
-    peak, peak_rps, previous = search.peak, _expected_peak_rps(search), None
-    for point in sorted(curve, key=attrgetter(_RATE)):
-        if search.has_peak and point.arrival_rate_rps >= NEAR_PEAK_SHARE * peak_rps:
-            yield point, NearPeak(peak, previous)
-        measured = next(map(config_of, search.valid_rows(point)), peak)
-        if _windows(measured) != _windows(peak):
-            previous = measured
-
-
-def _up_to_overload(
-    search: Search, peak_rps: float, rates_rps: Sequence[float]
-) -> Iterator[RunConfig]:
-    """Yield the open loop at each ascending rate, until a first repeat is overloaded."""
+def _up_to_overload(search: Search, points: Iterable[RunConfig]) -> Iterator[RunConfig]:
+    """Yield the open loops of ascending rates, until a first repeat is overloaded."""
     repeats_rps = [row["throughput_rps"] for row in search.valid_rows(search.peak)]
     shown_peak_rps = statistics.median(repeats_rps or [math.inf])
-    for rate_rps in rates_rps:
-        if rate_rps > shown_peak_rps:  # The first repeat of the peak was an outlier.
+    for point in points:
+        if point.arrival_rate_rps > shown_peak_rps:  # The first repeat of the peak was an outlier.
             return
-        yield (point := search.at_rate(peak_rps, rate_rps))
+        yield point
         if any(row["overloaded"] > 0 for row in search.valid_rows(point)[:1]):
             return
 

@@ -14,7 +14,7 @@ the folder has no answer. So a sweep resumes in the same way, whichever release 
 import math
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
-from functools import lru_cache
+from functools import lru_cache, partial
 from itertools import chain
 from operator import itemgetter
 
@@ -83,6 +83,11 @@ class Search:
         return self._settings.has_peak
 
     @property
+    def is_on_real_hosts(self) -> bool:
+        """Whether the planner knows neither the limits of its hosts nor their costs."""
+        return self._settings.is_on_real_hosts
+
+    @property
     def peak(self) -> RunConfig:
         """The settings of the peak: the stored ones, or else those of the best trial so far."""
         return self._answer(self._chosen) if self.trials else self._chosen
@@ -119,28 +124,35 @@ class Search:
         peak = self._chosen
         rates = [row["throughput_rps"] for _, row in self.trials if is_valid_run(row)]
         most_rps = max(rates, default=math.nan)
-        loads = {*map(int, self.stored.final_loads(BELOW, self.peak))}
-        if not loads:
+        final = self.stored.final_loads(self.peak) if self._suite.loads_below_peak else ()
+        if not (loads := {*map(int, final)}):
             stored = [int(clients) for clients in self.stored.loads(BELOW)]
             loads = self._settings.lower_loads(peak, most_rps, self._suite.loads_below_peak, stored)
         for clients in sorted({*loads, *self._loads} - {peak.clients}):
-            yield self._answer(self._settings.below(peak, most_rps, clients))
+            yield self._answer(self._settings.below(peak, most_rps, clients), kept=["clients"])
         yield self.peak
 
-    def at_rate(self, peak_rps: float, rate_rps: float) -> RunConfig:
-        """Return the settings of an open loop with the design of the `peak`."""
-        is_precise = self._suite.precision > 0
-        planned = self._settings.at_rate(self.peak, peak_rps, rate_rps, is_precise=is_precise)
-        return self._answer(planned)
+    def at_rate(self, peak_rps: float, rate_rps: float, *, is_reference: bool = False) -> RunConfig:
+        """Return the settings of an open loop with the design of the `peak`.
 
-    def _answer(self, planned: RunConfig) -> RunConfig:
+        A light reference rate may be very low, so on real hosts its length is bounded.
+        """
+        is_brief = is_reference and self.is_on_real_hosts
+        planned = self._settings.at_rate(
+            self.peak, peak_rps, rate_rps, is_precise=self._suite.precision > 0, is_brief=is_brief
+        )
+        return self._answer(planned, kept=["duration_s"] if is_brief else [])
+
+    def _answer(self, planned: RunConfig, kept: Collection[str] = ()) -> RunConfig:
         """Return the settings that answer the same question as the `planned` ones.
 
-        They are those of the latest stored attempt, if there is one. A warning may correct them.
+        They are those of the latest stored attempt, if there is one. A warning may correct them,
+        except for the `kept` settings.
         """
         stored = [each for each in self._attempts(planned) if not self._is_too_short(each, planned)]
         *replaced, latest = [each.config for each in stored] or [planned]
-        return self._corrections.latest(latest, self._settings.corrected, made=len(replaced))
+        correct = partial(self._settings.corrected, kept=kept)
+        return self._corrections.latest(latest, correct, made=len(replaced))
 
     def _attempts(self, planned: RunConfig) -> list[StoredAttempt]:
         """Return the stored attempts at the question of `planned`, unless they are outdated.
@@ -229,6 +241,11 @@ class PeakPlan(Plan):
         finished = [search for search in self.searches if search.next is None]
         found_points = [point for search in finished for point in search.points()]
         return [found_points + [point for point in self.suite.points() if point.faults]]
+
+    @property
+    def reference_rate_rps(self) -> float:
+        """The rate at which readers are to compare latency; 0 if they need not be told."""
+        return 0.0
 
     def after_steps(self) -> Iterator[Forecast]:
         """Yield the runs that the results of the `steps` are expected to add."""

@@ -25,9 +25,8 @@ from msgspec.structs import replace
 from actors.protocols.traits import Trait
 from actors.systems.registry import is_system
 from experiments.analysis.warnings.fixes import Change
-from experiments.runner.planning import rates
+from experiments.runner.planning import margins, rates
 from experiments.runner.planning.fairness import fair_settings
-from experiments.runner.planning.margins import CORRECTED_LENGTH_FACTOR_MAX, SPEEDUP_MIN
 from experiments.runner.planning.method import DEFAULT_METHOD, Method
 from experiments.runner.planning.peak import first_guess
 from experiments.runner.planning.sizing import Sizing, is_affordable, round_up
@@ -100,8 +99,9 @@ class PeakSettings:
         """The user's point. Its `tuned` names the settings that the search chooses."""
         self.fixed = fixed
         self._trial_length = asked.run_length if "run_length" in fixed else "fixed"
+        self.is_on_real_hosts = self._sizing.has_real_hosts or self._sizing.is_system
         self._steps = Steps(self._sizing)
-        self._speedup_min = REAL_SPEEDUP_MIN if self._sizing.has_real_hosts else SPEEDUP_MIN
+        self._speedup_min = REAL_SPEEDUP_MIN if self._sizing.has_real_hosts else margins.SPEEDUP_MIN
 
     @cached_property
     def _first_trial(self) -> RunConfig:
@@ -200,20 +200,36 @@ class PeakSettings:
         return config if peak.run_length == "fixed" else self._lengthen(config)
 
     def at_rate(
-        self, peak: RunConfig, peak_rps: float, rate_rps: float, *, is_precise: bool
+        self,
+        peak: RunConfig,
+        peak_rps: float,
+        rate_rps: float,
+        *,
+        is_precise: bool,
+        is_brief: bool = False,
     ) -> RunConfig:
-        """Return the settings of an open loop with the design of the peak."""
+        """Return the settings of an open loop with the design of the peak.
+
+        With `is_brief`, it ends after a fixed time, even if its p99 would need more requests.
+        """
         config = rates.at_rate(peak, peak_rps, rate_rps)
         if self._sizing.has_real_hosts:
             config = rates.on_real_hosts(config, peak, peak_rps)
+        if is_brief:
+            duration_s = min(config.duration_s, margins.REAL_REFERENCE_DURATION_S_MAX)
+            config = self._sizing.change(config, {"duration_s": duration_s})
         return self._lengthen(config) if is_precise else config
 
-    def corrected(self, config: RunConfig, change: Change) -> RunConfig | None:
-        """Return a point with its free settings changed; None if that is impossible or too slow."""
-        if config.peak_role == BELOW:  # The client count is what it measures.
-            change = without_keys(["clients"], change)
+    def corrected(
+        self, config: RunConfig, change: Change, kept: Collection[str] = ()
+    ) -> RunConfig | None:
+        """Return a point with its free settings changed, except the `kept` ones.
+
+        Return None if nothing changes, or if the run would be impossible or too slow.
+        """
+        change = without_keys(kept, change)
         changed = self._sizing.change(config, change)
-        is_short = changed.load_s <= CORRECTED_LENGTH_FACTOR_MAX * config.load_s
+        is_short = changed.load_s <= margins.CORRECTED_LENGTH_FACTOR_MAX * config.load_s
         can_run = is_short and is_affordable(changed) and not any(conflicts(changed))
         return changed if can_run and changed != config else None
 

@@ -1,18 +1,23 @@
-"""Bisects a curve of open loops for the highest request rate within the suite's `p99_limit_ms`.
+"""Searches a curve of open loops for the highest request rate within the suite's `p99_limit_ms`.
 
-Each *probe* is an ordinary point of the curve, with all its repeats. The probes are a function of
-the stored rows, so the search resumes like any other.
+Each *probe* is an ordinary point of the curve, with all its repeats. It goes where the measured
+points say that the p99 crosses the limit. The search ends when a rate that meets the limit is
+within the `RESOLUTION` of one that misses it, or of the peak. The probes are a function of the
+stored rows, so the search resumes like any other.
 """
 
 import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from itertools import pairwise
 
 import pandas as pd
 
 from actors.notation.formatting import round_significant
-from experiments.analysis.curves.curve import Curve, WithinLimit
+from experiments.analysis.curves.curve import RESOLUTION, Curve
+from experiments.analysis.curves.segment import OFFERED
+from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.points import summarise
-from experiments.schema.measures import THROUGHPUT
+from experiments.schema.measures import P99, THROUGHPUT
 from experiments.schema.peak_roles import AT, RATE
 from experiments.schema.points import POINT, varying
 from experiments.schema.rows import Point, Run
@@ -23,8 +28,11 @@ from experiments.suite.run_config import RunConfig
 IDLE_SHARE = 0.02
 """At this share of the peak, hardly a request queues, so no lower rate is tried."""
 
-PROBES_MEAN = 4
+PROBES_MEAN = 3
 """How many probes a search is expected to take."""
+
+_STEP = RESOLUTION - 0.006
+"""The widest factor between two rates that is within the `RESOLUTION` after rounding."""
 
 
 class RateSearch:
@@ -42,8 +50,8 @@ class RateSearch:
             return
         peak_rps, measured = at_peak[THROUGHPUT], list(map(self.measured, curve))
         while all(measured):
-            bracket = Curve(filter(None, measured), peak_rps).within(self._suite.p99_limit_ms)
-            if (rate_rps := _next_rate_rps(bracket, peak_rps)) is None:
+            known = Curve(filter(None, measured), peak_rps)
+            if (rate_rps := _next_rate_rps(known, self._suite.p99_limit_ms)) is None:
                 return
             yield (probe := at_rate(rate_rps))
             measured.append(self.measured(probe))
@@ -55,13 +63,46 @@ class RateSearch:
         return points[0] if all(points) else None
 
 
-def _next_rate_rps(bracket: WithinLimit, peak_rps: float) -> float | None:
+def _next_rate_rps(curve: Curve, limit_ms: float) -> float | None:
+    """Return the rate of the next probe, or None if the search has ended."""
+    bracket = curve.within(limit_ms)
     if bracket.is_narrow:
         return None
-    if bracket.met_rps:
-        return round_significant(math.sqrt(bracket.met_rps * bracket.missed_rps), 3)
-    idle_rps = round_significant(IDLE_SHARE * peak_rps, 1)
-    return idle_rps if idle_rps < bracket.missed_rps else None
+    if not bracket.met:
+        return _towards_lower_p99_rps(curve)
+    expected_rps = bracket.crossing_rps or _halfway_rps(bracket.met_rps, bracket.missed_rps)
+    # A probe that is one step from an end finishes the search if it falls on the other side, so no
+    # probe goes closer. Between ends that are under two steps apart, it finishes it either way.
+    low_rps, high_rps = sorted((bracket.met_rps * _STEP, bracket.missed_rps / _STEP))
+    return round_significant(min(max(expected_rps, low_rps), high_rps), 3)
+
+
+def _towards_lower_p99_rps(curve: Curve) -> float | None:
+    """Return where to look if no measured rate meets the limit; None if nowhere.
+
+    That is usually at idle. But with a batch delay, batches fill sooner at higher rates. So if a
+    higher rate has a clearly lower p99, the probe halves the wider gap beside the best rate, until
+    both gaps are narrower than a tenth of the peak.
+    """
+    rates_rps = [*(point[OFFERED] for point in curve.points), curve.peak_rps]
+    p99s_ms = [Estimate.of(point, P99).value for point in curve.points]
+    p99s_ms = [p99_ms if p99_ms > 0 else math.inf for p99_ms in p99s_ms]  # nan if overloaded.
+    best = p99s_ms.index(min(p99s_ms))
+    if RESOLUTION * p99s_ms[best] < p99s_ms[0]:
+        gaps = pairwise(rates_rps[best - 1 : best + 2])
+        low_rps, high_rps = max(gaps, key=lambda gap: gap[1] - gap[0])
+        is_wide = high_rps - low_rps > curve.peak_rps / 10
+        return round_significant((low_rps + high_rps) / 2, 3) if is_wide else None
+    idle_rps = round_significant(IDLE_SHARE * curve.peak_rps, 1)
+    return idle_rps if idle_rps < rates_rps[0] else None
+
+
+def _halfway_rps(low_rps: float, end_rps: float) -> float:
+    """Return the middle between a rate and one step below the end of a curve, on its own scale.
+
+    Latency grows with 1 / (end - rate), so that is the geometric mean of the two distances.
+    """
+    return end_rps - math.sqrt((end_rps - low_rps) * (end_rps - end_rps / _STEP))
 
 
 def _points_by_run_id(rows: Mapping[str, Run]) -> dict[str, Point]:

@@ -77,7 +77,7 @@ def _simulate(run: RunSpec) -> Ended:
     def measure() -> RunResult:
         nonlocal config
         if not run.has_final_windows:
-            config = with_piloted_windows(config, near_peak=run.near_peak)
+            config = with_piloted_windows(config, walk=run.walk)
         return simulate_with_cause(config, report)
 
     result = execute(measure)

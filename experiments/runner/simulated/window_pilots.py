@@ -2,8 +2,8 @@
 
 A narrow window makes requests wait. A wide one makes batches small, so their messages use up CPUs
 and links. This module decides whether a run needs pilots, and `window_scan` compares the windows.
-Pilots have a fixed seed, so the choice depends only on the point. An automatic rate near its peak
-gets `windows_near_peak` instead.
+Pilots have a fixed seed, so the choice depends only on the point. The rates of `load = "auto"` get
+`window_walk` instead.
 """
 
 import math
@@ -16,7 +16,6 @@ from actors.simulation.pilot import Pilot, simulate_pilot
 from actors.simulation.run import SimulationError
 from actors.systems.registry import is_system
 from experiments.runner.planning import simulation_cost
-from experiments.runner.planning.path import sync_s
 from experiments.runner.planning.windows import (
     free_windows,
     modelled,
@@ -30,8 +29,8 @@ from experiments.runner.simulated.window_scan import (
     pilot_workload,
     wide_windows,
 )
-from experiments.runner.simulated.windows_near_peak import best_between
-from experiments.suite.expansion import NearPeak
+from experiments.runner.simulated.window_walk import walked_windows
+from experiments.suite.expansion import WalkStart
 from experiments.suite.run_config import RunConfig
 
 IDLE_SHARE_MAX = 0.5
@@ -48,7 +47,7 @@ PILOTS_MIN = 3
 
 
 def with_piloted_windows(
-    config: RunConfig, round_trip_s: float = 0.0, near_peak: NearPeak | None = None
+    config: RunConfig, round_trip_s: float = 0.0, walk: WalkStart | None = None
 ) -> RunConfig:
     """Return `config` with the best values that pilots find for the windows that are not set.
 
@@ -57,17 +56,14 @@ def with_piloted_windows(
     guess = with_planned_windows(config, round_trip_s)
     if not free_windows(guess) or is_system(guess.protocol) or guess.clients == 1:
         return guess
+    if walk and not walk.is_light:
+        wide = tuple(wide_windows(guess).values())
+        windows = walked_windows(modelled(guess, round_trip_s), walk, wide)
+        return replace(guess, **dict(zip(free_windows(guess), windows, strict=True)))
+    if walk or _is_mostly_idle(modelled(guess, round_trip_s)):
+        return replace(guess, **wide_windows(guess))
     run_s = simulation_cost.run_s(guess) - simulation_cost.FIXED_S  # A pilot makes no tables.
     budget_s = max(BUDGET_S_MIN, BUDGET_SHARE * run_s)
-    if near_peak:
-        ends = near_peak.peak, near_peak.previous or guess
-        of_peak, of_previous = (
-            {key: getattr(end, key) for key in free_windows(guess)} for end in ends
-        )
-        model = modelled(guess, round_trip_s)
-        return replace(guess, **best_between(model, of_peak, of_previous, budget_s))
-    if _is_mostly_idle(modelled(guess, round_trip_s)):
-        return replace(guess, **wide_windows(guess))
     scan = WindowScan(guess, round_trip_s, budget_s)
     if scan.first_pilot_s() > min(run_s, budget_s / PILOTS_MIN):
         return guess
@@ -75,10 +71,10 @@ def with_piloted_windows(
 
 
 def with_piloted_windows_isolated(
-    config: RunConfig, round_trip_s: float, near_peak: NearPeak | None = None
+    config: RunConfig, round_trip_s: float, walk: WalkStart | None = None
 ) -> RunConfig:
     """Call `with_piloted_windows` from the driver, which a crash of a user's code must not end."""
-    choose = partial(with_piloted_windows, round_trip_s=round_trip_s, near_peak=near_peak)
+    choose = partial(with_piloted_windows, round_trip_s=round_trip_s, walk=walk)
     if not (config.own_files and free_windows(config)):
         return choose(config)
     with LocalWorkerPool(1) as worker:
@@ -103,5 +99,4 @@ def _is_mostly_idle(config: RunConfig) -> bool:
     rate_rps = config.arrival_rate_rps
     if not rate_rps or config.protocol not in PROTOCOLS.built_in():
         return False
-    disk_share = rate_rps * sync_s(config) * PROTOCOLS.find(config.protocol).syncs_of_a_request
-    return max(rate_rps / unbatched_capacity_rps(config), disk_share) < IDLE_SHARE_MAX
+    return rate_rps < IDLE_SHARE_MAX * unbatched_capacity_rps(config)

@@ -72,7 +72,8 @@ SEED = 1
 KEYS_MAX = 256
 """A larger key-value store would take longer to load than to measure."""
 
-_OCCUPANCY_GAUGES = {"window": "open_instances", "dissemination_window": "unstable_batches"}
+OCCUPANCY_GAUGES = {"window": "open_instances", "dissemination_window": "unstable_batches"}
+"""The gauge that counts the batches in each window."""
 
 
 def wide_windows(guess: RunConfig) -> dict[str, int]:
@@ -85,7 +86,7 @@ def pilot_workload(config: RunConfig) -> WorkloadConfig:
     return replace(config.workload_config(), kv_keys=min(config.kv_keys, KEYS_MAX))
 
 
-def open_loop_latency_s(result: Pilot) -> float:
+def _open_loop_latency_s(result: Pilot) -> float:
     """Return the latency by which open loops are ranked: mostly the median, and partly the p99."""
     return result.median_s * math.pow(result.p99_s / result.median_s, TAIL_WEIGHT)
 
@@ -223,12 +224,12 @@ class WindowScan:
         In a closed loop, the mean stands for the throughput, and is less sensitive to bursts.
         """
         result = self._results[windows][heat]
-        return open_loop_latency_s(result) if self._is_open_loop else result.mean_s
+        return _open_loop_latency_s(result) if self._is_open_loop else result.mean_s
 
     def _occupied(self, windows: Windows, key: str) -> int:
         """Return the most batches seen in a window. A user's protocol may lack the gauge."""
         window = windows[self._keys.index(key)]
-        return int(self._results[windows][-1].gauges_max.get(_OCCUPANCY_GAUGES[key], window))
+        return int(self._results[windows][-1].gauges_max.get(OCCUPANCY_GAUGES[key], window))
 
     def _nominal_s(self, windows: Windows, requests: int) -> float:
         """Return the nominal time of simulating these requests, without a run's fixed cost."""

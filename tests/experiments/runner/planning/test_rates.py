@@ -5,9 +5,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
-from experiments.analysis.reference_rate import reference_rate_rps
 from experiments.runner.planning.rates import at_rate, curve_rates_rps
 from experiments.runner.search.peak_settings import TUNED
+from experiments.storage.half_peak_rate import half_peak_rate_rps
 from experiments.suite.run_config import RunConfig, conflicts
 
 PEAK = RunConfig(
@@ -29,13 +29,13 @@ PEAK = RunConfig(
     ("peaks_rps", "rate_rps"),
     [([1540, 6240], 500), ([6240, 1000], 500), ([999], 200), ([2000], 1000), ([1.5], 0.5)],
 )
-def test_the_reference_rate_is_round_and_at_most_half_the_lowest_peak(peaks_rps, rate_rps) -> None:
-    assert reference_rate_rps(peaks_rps) == rate_rps
+def test_the_rate_of_1_1_is_round_and_at_most_half_the_lowest_peak(peaks_rps, rate_rps) -> None:
+    assert half_peak_rate_rps(peaks_rps) == rate_rps
 
 
 @pytest.mark.parametrize(("preferred_rps", "rate_rps"), [(100, 100), (770, 770), (771, 500)])
 def test_a_preferred_rate_stays_if_the_peaks_allow_it(preferred_rps, rate_rps) -> None:
-    assert reference_rate_rps([1540, 6240], preferred_rps) == rate_rps
+    assert half_peak_rate_rps([1540, 6240], preferred_rps) == rate_rps
 
 
 def test_a_faster_protocol_gets_the_rates_of_the_slowest_and_its_own() -> None:
@@ -50,7 +50,7 @@ def test_nearly_equal_rates_are_merged() -> None:
 @given(st.lists(st.floats(0.5, 1e7), min_size=1, max_size=6))
 def test_rates_lie_between_the_reference_rate_and_each_peak(peaks_rps) -> None:
     for peak_rps, rates_rps in zip(peaks_rps, curve_rates_rps(peaks_rps), strict=True):
-        assert reference_rate_rps(peaks_rps) < rates_rps[0]
+        assert half_peak_rate_rps(peaks_rps) < rates_rps[0]
         assert 0.83 * peak_rps < rates_rps[-1] < 0.95 * peak_rps
 
 
@@ -74,3 +74,15 @@ def test_an_open_loop_keeps_what_the_user_has_set() -> None:
 def test_a_run_near_the_peak_measures_more_requests() -> None:
     requests = [rate * at_rate(PEAK, 5000, rate).duration_s for rate in (10, 4000, 4500)]
     assert 1000 < requests[0] < requests[1] < requests[2]
+
+
+def test_a_distant_open_loop_is_batched_within_two_percent_of_its_latency() -> None:
+    distant = replace(PEAK, network_delay_ms=50)
+    assert at_rate(distant, 5000, 100).batch_delay_ms == 0, "no two requests would share a batch"
+    assert 0 < at_rate(distant, 5000, 4000).batch_delay_ms <= 0.02 * 4 * 50
+
+
+def test_a_distant_open_loop_lasts_a_dozen_latencies_and_no_more() -> None:
+    latency_s = 4 * 0.1
+    duration_s = at_rate(replace(PEAK, network_delay_ms=100), 20_000, 10_000).duration_s
+    assert duration_s == pytest.approx(12 * latency_s, rel=0.1)

@@ -242,14 +242,6 @@ def test_a_search_crosses_a_plateau_of_one_step() -> None:
     assert search.peak_rps == 1500
 
 
-def test_a_search_of_release_1_0_still_ends_at_a_busy_cpu_with_full_batches() -> None:
-    trials, _ = _trials_on_real_hosts("CPU", half_speed_clients=4000, revision=6)
-    assert [(each.clients, each.batch_bytes_max) for each in trials] == [
-        (4000, 65_507),
-        (16_000, 65_507),
-    ]
-
-
 def test_busy_clients_get_more_actors_as_far_as_the_nodes_have_cores() -> None:
     survey = {"can_pin": True, "client_actors_max": 3}
     trials, _ = _trials_on_real_hosts("CPU", 4000, client_cores=1.0, survey=survey)

@@ -125,3 +125,23 @@ def test_tune_names_no_rate_that_the_hosts_did_not_keep(hosts) -> None:
     settings = {"protocol": "jpaxos", "warmup_s": 1, "duration_s": 1}
     assert tune.run("real_hosts", settings, **options) == EXIT_FAILED
     assert paxoscope.load(hosts.folder).figure("best_settings").data
+
+
+def test_a_p99_that_falls_with_the_rate_is_searched_upwards(hosts) -> None:
+    def filling_batches(config):
+        result = queueing(config)
+        if 0 < config.arrival_rate_rps < 25_000:
+            waiting_s = 0.1 * (1 - config.arrival_rate_rps / 30_000)
+            result.tables["latency"]["bucket"] = buckets_of(np.array([waiting_s]))[0]
+        return result
+
+    hosts.behave = filling_batches
+    assert_highest_rates(hosts.run(protocol="jpaxos", replicas=[3, 5], p99_limit_ms=10), 10)
+
+
+@pytest.mark.parametrize("limit_ms", [3, 4.5, 7, 15])
+def test_a_curve_that_queues_as_expected_needs_at_most_three_probes(hosts, limit_ms) -> None:
+    hosts.behave = queueing
+    hosts.run(protocol="jpaxos")
+    assert_highest_rates(hosts.run(protocol="jpaxos", p99_limit_ms=limit_ms), limit_ms)
+    assert len(hosts.ran) <= 3

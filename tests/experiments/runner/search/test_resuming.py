@@ -1,7 +1,8 @@
 """A stored run stays an answer, whichever planner chose its settings."""
 
+from contextlib import suppress
+
 import pytest
-from msgspec.structs import replace
 
 import paxoscope
 from experiments.cli import tune
@@ -10,7 +11,6 @@ from experiments.metrics.run_result import RunResult
 from experiments.runner.search.peak_settings import prefer_stored
 from experiments.runner.suite_plan import searches_of
 from experiments.storage import store
-from experiments.storage.answers import Answers
 from experiments.storage.settled import SETTLED_FILE
 from experiments.suite import load_suite
 from tests.experiments.runner.search.test_corrections import ONE_RATE, retrying
@@ -142,13 +142,60 @@ def test_a_stored_load_replaces_the_nearest_one(stored_loads: list[int], loads: 
     assert prefer_stored([3, 40, 400], stored_loads) == loads
 
 
-def test_a_corrected_peak_reopens_the_probes_of_the_other_protocol_too(hosts) -> None:
+def test_each_seed_has_its_own_search(hosts) -> None:
+    assert hosts.run(**ONE_RATE, seed=[1, 2])
+    assert sorted(each.seed for each in hosts.ran if each.arrival_rate_rps) == [1, 2]
+    assert len(hosts.run(**ONE_RATE, seed=3).runs) == 2
+
+
+def test_real_hosts_are_surveyed_after_a_finished_simulation(hosts) -> None:
+    hosts.run(**ONE_RATE, backend="simulation", profile="ethernet-100mbit")
+    hosts.run(**ONE_RATE)
+    assert {config.cores_per_host for config in hosts.ran} == {1}
+
+
+@pytest.mark.parametrize("is_interrupted", [False, True], ids=["failed", "interrupted"])
+def test_another_suite_leaves_a_correction_pending(hosts, is_interrupted) -> None:
+    def behave(config):
+        if config.arrival_rate_rps and config.client_timeout_ms >= 5000:
+            if is_interrupted:
+                raise KeyboardInterrupt
+            return RunResult.failed("lost")
+        return retrying(timeout_ms=5000)(config)
+
+    hosts.behave = behave
+    with suppress(KeyboardInterrupt):
+        hosts.run(**ONE_RATE)
+    hosts.behave = retrying(timeout_ms=5000)
+    hosts.run(**ONE_RATE, replicas=5)
+    assert hosts.run(**ONE_RATE).warnings.query("severity != 'note'").empty
+    assert len(hosts.ran) == 1
+
+
+def test_tune_settles_only_the_points_that_it_has_tried(hosts) -> None:
     hosts.behave = queueing
-    hosts.run(p99_limit_ms=7)
-    suite = load_suite(str(hosts.folder / store.SUITE_FILE))
-    stored = store.StoredRuns(hosts.folder, suite).load().answers()
-    rows = stored.rows.values()
-    (peak,) = (row for row in rows if (row["protocol"], row["peak_role"]) == ("jpaxos", "at"))
-    settled = replace(stored.settled, suite_run_ids=stored.settled.suite_run_ids - {peak["run_id"]})
-    before, after = (searches_of(suite, each) for each in (stored, Answers(rows, settled)))
-    assert set(after.suite_at_peaks().points()) == set(before.suite_at_peaks().points())
+    for p99_ms, trials in ((7, 2), (3, 1), (3, 2)):
+        hosts.ran.clear()
+        options = {"p99_ms": p99_ms, "trials": trials, "out": hosts.folder, "address": "local"}
+        tune.run("real_hosts", {"window": [4, 1], **JPAXOS}, **options)
+    assert hosts.ran
+
+
+def test_a_sweep_after_a_tuning_gets_rates_that_both_protocols_share(hosts) -> None:
+    hosts.behave = queueing
+    tune.run("real_hosts", {}, p99_ms=7, trials=1, out=hosts.folder, address="local")
+    rates_rps = hosts.run(p99_limit_ms=7).runs.groupby("protocol")["arrival_rate_rps"].agg(set)
+    assert len(rates_rps["jpaxos"] & rates_rps["spaxos"] - {0}) >= 4
+
+
+def test_a_job_retries_only_the_failed_rate_of_a_finished_curve(hosts, monkeypatch, tmp_path):
+    hosts.behave = lambda config: (
+        RunResult.failed("lost") if config.arrival_rate_rps > 40_000 else served(config)
+    )
+    (failed_id,) = hosts.run(**JPAXOS).failures["run_id"]
+    (job := tmp_path / "job").mkdir()
+    _copy_previous(load_suite(str(hosts.folder / store.SUITE_FILE)), hosts.folder, [failed_id], job)
+    change_planner(monkeypatch)
+    hosts.folder, hosts.behave = job, served
+    assert hosts.run(**JPAXOS)
+    assert {config.arrival_rate_rps for config in hosts.ran} == {41_000}

@@ -1,0 +1,56 @@
+"""Chooses the reference rate of `load = "auto"`: the rate at which the protocols' price is read.
+
+The price is the latency at light load, where no request queues. It then depends neither on the
+windows nor on the other points of the sweep. So the reference rate is the highest round rate at
+which no resource of any point is over a third busy, even without batching. A lower one would only
+make its runs longer.
+
+The model gives the first candidate, and the counters of its runs have the last word.
+"""
+
+import math
+from collections.abc import Mapping
+from itertools import starmap
+
+from actors.protocols.registry import PROTOCOLS
+from experiments.analysis.curves.light_load import BUSY_SHARE, busy_share
+from experiments.runner.planning.windows import unbatched_capacity_rps
+from experiments.runner.search.peak_search import Search
+from experiments.storage.half_peak_rate import half_peak_rate_rps, round_rate_rps
+
+PEAK_SHARE = 0.1
+"""Without a computed capacity, the first candidate is at most this share of the peak."""
+
+LOWERINGS_MAX = 2
+"""After this many, the rate stays, and the results mark its price as measured on busy hosts."""
+
+
+def light_rate_rps(peaks_rps: Mapping[Search, float]) -> float:
+    """Return the latest candidate for the reference rate. It may not have run yet."""
+    limits_rps = starmap(light_limit_rps, peaks_rps.items())
+    rate_rps = round_rate_rps(min([half_peak_rate_rps(peaks_rps.values()), *limits_rps]))
+    for _ in range(LOWERINGS_MAX):
+        first_repeats = (
+            row
+            for search, peak_rps in peaks_rps.items()
+            for row in search.valid_rows(search.at_rate(peak_rps, rate_rps, is_reference=True))[:1]
+        )
+        busy = [share for share in map(busy_share, first_repeats) if share > BUSY_SHARE]
+        if not busy:
+            break
+        rate_rps = round_rate_rps(rate_rps * BUSY_SHARE / max(busy))
+    return rate_rps
+
+
+def light_limit_rps(search: Search, peak_rps: float) -> float:
+    """Return up to which rate a design is expected to be at light load; inf without a peak."""
+    if not search.has_peak:
+        return math.inf
+    if has_model(search):
+        return BUSY_SHARE * unbatched_capacity_rps(search.peak)
+    return PEAK_SHARE * peak_rps
+
+
+def has_model(search: Search) -> bool:
+    """Return whether the costs of a design are known: not on real hosts, or for a user's code."""
+    return not search.is_on_real_hosts and search.peak.protocol in PROTOCOLS.built_in()

@@ -1,0 +1,108 @@
+"""The price is read at a rate at which no resource is busy, and a baseline still has a partner."""
+
+import shutil
+from pathlib import Path
+
+import pytest
+
+import paxoscope
+from experiments.analysis.reference_rate import reference_order
+from experiments.runner.planning.windows import unbatched_capacity_rps
+from experiments.storage import store
+from experiments.suite.run_config import BIN_S
+from tests import released
+from tests.support.fake_real_hosts import PEAKS_RPS, served
+from tests.support.fake_reproduction import invoke
+from tests.support.simulated import point, row
+
+pytestmark = pytest.mark.system
+
+TWO_SIZES = {"protocol": "jpaxos", "replicas": [3, 5]}
+
+
+def with_cpu(share_of):
+    """Return hosts whose open loops have the CPU utilization `share_of(rate)`."""
+
+    def behave(config):
+        result = served(config)
+        if config.arrival_rate_rps:
+            result.tables["counters"]["cpu_s"] = share_of(config.arrival_rate_rps) * BIN_S
+        return result
+
+    return behave
+
+
+def rates_rps(hosts) -> list[float]:
+    return list(dict.fromkeys(each.arrival_rate_rps for each in hosts.ran if each.arrival_rate_rps))
+
+
+def price_rate_rps(results) -> float:
+    (rate_rps,) = set(results.table()["latency_at_arrival_rate_rps"])
+    return rate_rps
+
+
+def test_real_hosts_start_at_a_tenth_of_the_peak_and_also_get_the_rate_of_1_1(hosts) -> None:
+    assert price_rate_rps(hosts.run(**TWO_SIZES)) == 2000
+    assert rates_rps(hosts) == [2000, 20_000]
+
+
+def test_a_busy_rate_is_lowered_by_its_own_utilization_and_then_hidden(hosts) -> None:
+    hosts.behave = with_cpu(lambda rate_rps: min(0.99, rate_rps / 2500))
+    results = hosts.run(**TWO_SIZES)
+    assert rates_rps(hosts) == [2000, 500, 20_000]
+    for each in (results, paxoscope.load(hosts.folder)):
+        assert price_rate_rps(each) == 500
+        assert set(each.runs["arrival_rate_rps"]) == {0, 500, 20_000}
+        assert "†" not in "".join(each.table()["latency_ms_p50_marks"])
+
+
+def test_hosts_that_stay_busy_keep_the_third_rate_with_a_mark(hosts) -> None:
+    hosts.behave = with_cpu(lambda _: 0.9)
+    results = hosts.run(**TWO_SIZES)
+    assert rates_rps(hosts) == [2000, 500, 100, 20_000]
+    assert price_rate_rps(results) == 100
+    assert "†" in "".join(results.table()["latency_vs_first_marks"])
+
+
+def test_a_very_low_rate_on_real_hosts_is_brief_and_its_p99_imprecise(hosts, monkeypatch) -> None:
+    monkeypatch.setitem(PEAKS_RPS, "jpaxos", 400)
+    results = hosts.run(**TWO_SIZES)
+    assert price_rate_rps(results) == 20
+    assert {each.duration_s for each in hosts.ran if each.arrival_rate_rps == 20} == {10}
+    table = results.table()
+    assert all(table["latency_ms_p99_marks"])
+    assert not any(table["latency_ms_p50_marks"])
+
+
+def test_a_probe_below_the_reference_rate_does_not_replace_it(hosts) -> None:
+    hosts.run(protocol="jpaxos", p99_limit_ms=1)
+    runs = store.read_runs(hosts.folder)
+    assert 0 < runs.query("peak_role == 'rate'")["arrival_rate_rps"].min() < 2000
+    assert reference_order(runs)[0] == 2000
+
+
+def test_the_rate_that_a_suite_prefers_holds_up_to_half_the_peak(hosts) -> None:
+    assert price_rate_rps(hosts.run(**TWO_SIZES, reference_rate_rps=22_000)) == 22_000
+    assert price_rate_rps(hosts.run(**TWO_SIZES, reference_rate_rps=30_000)) == 2000
+
+
+@pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
+def test_the_unbatched_capacity_predicts_the_utilization_at_light_load(protocol) -> None:
+    hosts = {"profile": "srds12", "replicas": 5, "request_bytes": 20, "protocol": protocol}
+    load = {"window": 16, "dissemination_window": 16, "warmup_s": 0.1, "duration_s": 0.3}
+    config = point(**hosts, **load, arrival_rate_rps=1000)
+    expected = 1000 / unbatched_capacity_rps(config)
+    assert row(config)["busiest_share"] == pytest.approx(expected, rel=0.25)
+
+
+def test_a_latency_regression_against_a_baseline_of_1_1_fails(tmp_path: Path) -> None:
+    """The baseline's only rate is 50 requests/s, and the new sweep's price is at a lower one."""
+    baseline = shutil.copytree(
+        Path(released.__file__).with_name("results-842ce57e"), tmp_path / "a"
+    )
+    settings = {"backend": "simulation", "profile": "ethernet-10mbit", "request_bytes": 6000}
+    settings |= {"slow_hosts": "leader link 120%", "protocol": "jpaxos", "load": "auto"}
+    results = paxoscope.run(out=tmp_path / "b", network_delay_ms=10, **settings)
+    assert reference_order(results.runs)[0] < 50
+    compared = invoke("compare", str(baseline), str(results.folder))
+    assert compared.exit_code == 1, compared.output
