@@ -19,6 +19,14 @@ from tests.support.results.result_set import runs_of
 
 LINKED = {path: page.title for path, page in server.PAGES.items() if page.in_navigation}
 
+LINKS_OUTSIDE_HEADER = """() => {
+    const header = document.querySelector("header").getBoundingClientRect();
+    return [...document.querySelectorAll("#links a")].filter(link => {
+        const { top, bottom, right } = link.getBoundingClientRect();
+        return top < header.top - 1 || bottom > header.bottom || right > header.right;
+    }).map(link => link.textContent);
+}"""
+
 
 def expect_paper(page: Page, scheme: str) -> None:
     colour = theme.SCHEMES[scheme].paper
@@ -64,13 +72,15 @@ def test_the_header_links_to_other_pages(site: Site) -> None:
 
 
 @pytest.mark.sampled(every=2, first=1)
-@pytest.mark.parametrize("width", [320, 390])
-def test_no_link_of_the_header_is_cut_off_on_a_phone(site: Site, width: int) -> None:
-    site.page.set_viewport_size({"width": width, "height": 800})
-    links = site.open("/nowhere").get_by_role("navigation", name="Pages").get_by_role("link")
+@pytest.mark.parametrize("path", ["/nowhere", "/paper"])
+def test_no_link_of_the_header_is_cut_off_at_any_width(site: Site, path: str) -> None:
+    """The link of the current page is bold, so the lines break differently on each page."""
+    page = site.open(path)
+    links = page.get_by_role("navigation", name="Pages").get_by_role("link")
     expect(links).to_have_text([*LINKED.values(), "Manual"])
-    for link in links.all():
-        expect(link).to_be_in_viewport(ratio=0.99)
+    for width in (320, 360, 380, 390, 414, 575, 576, 640, 768, 992):
+        page.set_viewport_size({"width": width, "height": 800})
+        assert page.evaluate(LINKS_OUTSIDE_HEADER) == [], width
 
 
 @pytest.mark.parametrize(
