@@ -34,6 +34,7 @@ Tone = Literal["plain", "good", "warning", "error"]
 
 _UNDECIDED = "weak-verdict"
 _REGIONS_NAMED_MAX = 5
+_CLIENT_REGIONS_NAMED_MAX = 2
 _OF_CPU = ("modelled_cores", "cpu_us_per_executed_request")
 """The settings of a modelled CPU that are tags if they differ from the profile."""
 
@@ -87,7 +88,7 @@ def conditions(points: pd.DataFrame) -> list[str]:
     if is_simulated and not points[list(CPU_COSTS)].any(axis=None):
         is_decisive = points[THROUGHPUT].max() >= _CPU_BOUND_RPS
         texts.insert(0 if is_decisive else len(texts), "unlimited CPU")
-    return [*shared.if_set("faults", "slow_hosts", "hosts_down"), *texts]
+    return [*shared.if_set("faults", "slow_hosts", "hosts_down"), *_clients_apart(points), *texts]
 
 
 class _SharedSettings:
@@ -166,9 +167,24 @@ def _regions(points: pd.DataFrame) -> Iterator[str]:
     hosts = place_in_regions(points["regions"].iloc[0], points["replicas"].max(), 0).hosts
     names = [place_name(region) for region in dict.fromkeys(hosts)]
     further = len(names) - _REGIONS_NAMED_MAX
-    yield ", ".join(names[:_REGIONS_NAMED_MAX]) + (f" and {further} more" if further > 0 else "")
+    text = ", ".join(names[:_REGIONS_NAMED_MAX]) + (f" and {further} more" if further > 0 else "")
+    yield f"hosts in {text}" if _clients_apart(points) else text
     if any(map(has_single_leader, points_in(points))) and not points["hosts_down"].any():
         yield f"{'initial leader' if points['leader_changes'].any() else 'leader'} in {names[0]}"
+
+
+def _clients_apart(points: pd.DataFrame) -> list[str]:
+    """Return a tag with the clients' regions, if all points share them and some hosts do not."""
+    if not points["regions"].all():
+        return []
+    deployments = points[["regions", "replicas", "client_actors"]].drop_duplicates()
+    placements = [place_in_regions(*each) for each in deployments.itertuples(index=False)]
+    regions, *others = {tuple(dict.fromkeys(each.client_actors)) for each in placements}
+    if others or all({*each.hosts} == {*regions} for each in placements):
+        return []
+    if len(regions) > _CLIENT_REGIONS_NAMED_MAX:
+        return [f"clients in {len(regions)} regions"]
+    return [f"clients in {listed(map(place_name, regions))}"]
 
 
 def _does_delay_matter(points: pd.DataFrame) -> bool:

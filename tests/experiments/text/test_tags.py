@@ -91,10 +91,32 @@ def test_what_real_hosts_had_to_share_is_a_tag(columns: dict[str, Any], rule: st
 def test_regions_and_the_leader_are_named_but_no_negligible_delay(
     delay_ms: float, is_named: bool
 ) -> None:
-    points = analysed(regions=["paris tokyo 220"], network_delay_ms=[delay_ms]).points
+    settings = {"regions": ["paris tokyo 220"], "client_actors": [2]}
+    points = analysed(**settings, network_delay_ms=[delay_ms]).points
     text = " | ".join(tags.conditions(points))
     assert (text.count("Paris"), text.count("Tokyo")) == (2, 1)
     assert (f"{delay_ms:g}" in numbers(text)) == is_named
+
+
+@pytest.mark.parametrize(
+    ("replicas", "client_actors", "said"),
+    [
+        ([3], [5], "5"),
+        ([3, 5], [5], "5"),
+        ([3], [1], "Virginia"),
+        ([3], [3], None),
+        ([5], [10], None),
+        ([3], [1, 5], None),  # The table has a column for it.
+    ],
+)
+def test_the_first_tag_says_where_the_clients_are_if_the_hosts_are_elsewhere(
+    replicas: list[int], client_actors: list[int], said: str | None
+) -> None:
+    points = analysed(regions=["aws-2020"], replicas=replicas, client_actors=client_actors).points
+    texts = tags.conditions(points)
+    about_clients = [text for text in texts if text.startswith("clients")]
+    assert about_clients == (texts[:1] if said else [])
+    assert said is None or said in texts[0]
 
 
 @pytest.mark.parametrize(("backend", "shown"), [("ray", ["4"]), ("simulation", [])])
