@@ -4,7 +4,7 @@
 request may hold anything. The callbacks exist only on a server that may start suites.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 import dash_mantine_components as dmc
@@ -14,7 +14,7 @@ from dashboards.app import activity, activity_bar, following, prefix, tasks
 from dashboards.app.command_controls import copyable_command, running_notice
 from dashboards.app.components import error_alert, note, select, sync_url, through_store
 from dashboards.app.following import Change
-from dashboards.app.form import explanations, link_rate, loads, profiles, size
+from dashboards.app.form import doubts, explanations, link_rate, loads, profiles, size
 from dashboards.app.form.destination import extends, free_name
 from dashboards.app.form.fields import (
     CASES,
@@ -282,12 +282,13 @@ def _connect_review(app: Dash, results: ResultIndex) -> None:
         except InputError as error:  # Its folder has vanished.
             alert = error_alert("The form cannot be read", str(error))
             return no_update, no_update, alert, "", True, no_update, *[no_update] * len(HARDWARE)
-        suite = form.review.suite
+        suite, doubted = form.review.suite, doubts.doubts(form.review)
         return (
             [form.review.errors.get(key) for key in form.entries],
-            [_reading(results, form, key) for key in form.entries],
+            [_reading(results, form, key, doubted) for key in form.entries],
             [
                 *_size_and_errors(form),
+                *_doubt_alerts(doubted),
                 *_cluster_alerts(form.review),
                 *_hardware_alert(results, form),
             ],
@@ -383,13 +384,16 @@ def _connect_buttons(app: Dash, results: ResultIndex) -> None:
         return prefix.address(activity_bar.results_link(destination.folder)), None
 
 
-def _reading(results: ResultIndex, form: _Form, key: str) -> list[Any]:
-    """Return the content shown below a field."""
+def _reading(results: ResultIndex, form: _Form, key: str, doubted: Mapping[str, str]) -> list[Any]:
+    """Return the content shown below a field. The summary explains why it is `doubted`."""
     result = form.review
     if key in result.errors or key in loads.unused_keys(result.load):
         return []
     if key in FIELDS:
-        return start_fields.reading_parts(explanations.reading(result, key))
+        parts = start_fields.reading_parts(explanations.reading(result, key))
+        if key in doubted:
+            parts.append(html.Span(f"{doubts.TITLES[key]}.", className="doubt"))
+        return parts
     if key == NAME and result.destination:
         verb = "are added to" if result.destination.finished_ids else "go to"
         return [f"The results {verb} {results.root / result.destination.folder}."]
@@ -411,6 +415,11 @@ def _size_and_errors(form: _Form) -> Iterator[Any]:
         yield dmc.Text(_describe_error(result, key, form), size="sm", className="form-error")
     for text in explanations.notes(form.origin, result):
         yield note(text, mt=6)
+
+
+def _doubt_alerts(doubted: Mapping[str, str]) -> Iterator[Any]:
+    for key, warning in doubted.items():
+        yield dmc.Alert(warning, title=doubts.TITLES[key], color="yellow", mt=8)
 
 
 def _cluster_alerts(result: Review) -> Iterator[Any]:

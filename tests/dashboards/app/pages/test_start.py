@@ -71,6 +71,16 @@ def test_the_form_describes_the_hardware_and_takes_a_p99_limit(site: Site) -> No
         expect(page.get_by_role("option").first).to_contain_text("overhead_bytes_per_reply")
 
 
+def test_the_form_warns_at_a_doubtful_field_and_in_the_summary(site: Site) -> None:
+    page = site.open("/start", network_delay_ms="5", p99_limit_ms="15", modelled_cores="8")
+    warnings = page.get_by_role("complementary", name="Summary").get_by_role("alert")
+    expect(warnings).to_have_count(2)
+    expect(page.locator(".reading .doubt")).to_have_count(2)
+    expect(page.get_by_role("button", name="Start the sweep")).to_be_enabled()
+    page.get_by_role("textbox", name="p99 limit").fill("80")
+    expect(warnings).to_have_count(1)
+
+
 def test_a_sweep_goes_from_the_new_form_to_an_exported_pdf(
     browser: Browser, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
