@@ -1,26 +1,49 @@
 """How figures draw the baseline of two compared sweeps: like the current sweep, but paler.
 
-Its bars also have an outline, because a pale bar without one is a lower bound.
+Its colours are mixed with white, because transparency alone would vanish on dark paper. Its bars
+also have an outline, because a pale bar without one is a lower bound.
 """
 
+import re
 from typing import Any
 
 from dashboards.figures.style import theme
 
+NAME = "baseline"
+
 MEANING = "The baseline sweep is drawn paler."
 
-_OPACITY = 0.4
+_WHITE_SHARE = 0.45
+_OPACITY = 0.85
+"""Where the sweeps overlap, the current one shows through."""
+
+_OPAQUE_COLOUR = re.compile(r"#[0-9a-fA-F]{6}")
 
 
 def fade(trace: dict[str, Any], protocol: str) -> dict[str, Any]:
     """Return a baseline curve's trace or legend entry in the baseline's look."""
     if trace.get("mode") == "text":
         return trace  # Numbers stay readable.
+    faded = trace | {
+        key: _with_paler_colours(trace[key]) for key in trace.keys() & {"line", "marker"}
+    }
     if trace["type"] == "bar":
-        trace = trace | {"marker": trace["marker"] | bar_outline(protocol)}
-    return trace | {"opacity": _OPACITY}
+        faded["marker"] |= bar_outline(protocol)
+    return faded | {"opacity": _OPACITY}
+
+
+def paler(colour: str) -> str:
+    """Return the baseline's version of a colour such as "#0072b2"."""
+    return theme.mixed(colour, _WHITE_SHARE)
 
 
 def bar_outline(protocol: str) -> dict[str, Any]:
     """Return the marker attributes that outline a baseline's bar."""
-    return {"line": {"width": 2, "color": theme.shade(protocol, -0.7)}}
+    return {"line": {"width": 1.5, "color": theme.colour(protocol)}}
+
+
+def _with_paler_colours(attribute: Any) -> Any:
+    if isinstance(attribute, dict):
+        return {key: _with_paler_colours(value) for key, value in attribute.items()}
+    is_colour = isinstance(attribute, str) and _OPAQUE_COLOUR.fullmatch(attribute)
+    return paler(attribute) if is_colour else attribute

@@ -214,19 +214,24 @@ def colour(protocol: str) -> str:
 
 def shade(protocol: str, mix: float) -> str:
     """Return the colour of a protocol, mixed with white (`mix` up to 1) or black (down to -1)."""
+    return mixed(colour(protocol), mix)
+
+
+def mixed(hex_colour: str, mix: float) -> str:
+    """Like `shade`, for a colour such as "#0072b2"."""
     target = 255 if mix > 0 else 0
-    return "#" + "".join(f"{round(c + abs(mix) * (target - c)):02x}" for c in _rgb(protocol))
+    return "#" + "".join(f"{round(c + abs(mix) * (target - c)):02x}" for c in _rgb(hex_colour))
 
 
-def _rgb(protocol: str) -> bytes:
-    return bytes.fromhex(colour(protocol).removeprefix("#"))
+def _rgb(hex_colour: str) -> bytes:
+    return bytes.fromhex(hex_colour.removeprefix("#"))
 
 
 def with_opacity(protocol: str, strength: float) -> str:
     """Return the colour of a protocol with the opacity `strength`, from 0 to 1."""
     if strength == 1:
         return colour(protocol)
-    red, green, blue = _rgb(protocol)
+    red, green, blue = _rgb(colour(protocol))
     return f"rgba({red}, {green}, {blue}, {strength:g})"
 
 
