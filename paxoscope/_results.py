@@ -147,6 +147,7 @@ class Results:
 
         Figures overlay the baseline in paler lines, and `vs_first` of `table` is the ratio to it.
         `report` still covers only these results. Raise `InputError` if no points match.
+        Each folder keeps its own `p99_limit_ms`; if they differ, throughputs have no such ratio.
 
         Args:
             baseline: The results of another folder.

@@ -45,7 +45,7 @@ from experiments.schema import (
     with_variants,
 )
 from experiments.suite import MAIN_MEASURES, PERCENTILE_COLUMNS, one_of
-from experiments.text import limit_phrase, load_phrase
+from experiments.text import both_limits_phrase, limit_phrase, load_phrase
 
 COSTS = [key for key in MAIN_MEASURES if key not in (THROUGHPUT, DOWNTIME, *LATENCIES.values())]
 """The main measures that `request_cost` plots: CPU time, network cost and the phases."""
@@ -78,6 +78,8 @@ def throughput(
     if not _shows_rows(points, question, view):
         return _draw(throughput.title, place(points, question, view), question, THROUGHPUT)
     layout = _place_rows(points[points[IS_HIGHEST]], question, view)
+    if both_limits := both_limits_phrase(points):
+        return _draw(throughput.title, replace(layout, tuning=both_limits), question, THROUGHPUT)
     limit_ms = p99_limit_ms(points)
     title = f"Throughput at {limit_phrase(limit_ms)}" if limit_ms else "Peak throughput"
     return _draw(title, layout, question, THROUGHPUT)

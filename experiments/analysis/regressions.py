@@ -40,6 +40,7 @@ from experiments.schema.measures import MEASURES, THROUGHPUT
 from experiments.schema.peak_roles import LOWER_LOADS, RATE, as_asked, at_rates, is_searched_peak
 from experiments.schema.points import CHOSEN
 from experiments.schema.rows import Point, Run, cell, runs_in
+from experiments.schema.suite_order import searched_limit_ms
 from experiments.schema.validity import is_valid, is_valid_run
 from experiments.storage.store import CONFIGURATION_COLUMNS
 from experiments.suite import AUTO, DEFAULT_POINT_KEYS
@@ -79,8 +80,13 @@ UNMATCHED: Sequence[Label] = ("only in A", "only in B")
 
 REGRESSIONS: Sequence[Label] = ("lost", "worse")
 
+P99_LIMIT = "p99_limit_ms"
+"""The `what` of the row of `changes` that has the two p99 limits."""
+
 _VALUES_SHOWN = 4
 """How many values of a setting are listed."""
+
+_NONE = "none"
 
 _SETTINGS = (*DEFAULT_POINT_KEYS, *CONFIGURATION_COLUMNS)
 
@@ -141,11 +147,13 @@ class Comparison:
 
     @property
     def summary(self) -> str:
-        """A line that says how many points have each verdict, and one per unfinished side."""
+        """A line that counts the verdicts, and one for each reason why they are incomplete."""
         counts = self.points["verdict"].value_counts()
         total = counted(len(self.points), "point")
         tallies = [f"{counts[verdict]} {verdict}" for verdict in VERDICTS if verdict in counts]
         lines = [f"{total}: {', '.join(tallies)} (threshold {self.threshold_percent:g}%)."]
+        limits = self.changes[self.changes["what"] == P99_LIMIT]
+        lines += map(_about_limits, limits["a"], limits["b"])
         lines += [
             f"{side} is unfinished, so the comparison fails. Resume its sweep, or let it finish."
             for side in self.unfinished
@@ -158,6 +166,16 @@ class Comparison:
     def __repr__(self) -> str:
         worse = self.regressions["verdict"] + ": " + self.regressions["point"]
         return "\n".join([self.summary, *worse])
+
+
+def _about_limits(limit_a: str, limit_b: str) -> str:
+    """Return what two different p99 limits mean for a comparison, given as in `changes`."""
+    text_a, text_b = (each if each == _NONE else f"{each} ms" for each in (limit_a, limit_b))
+    side, limit = ("A", limit_b) if limit_a == _NONE else ("B", limit_a)
+    return (
+        f"The p99 limits differ (A: {text_a}, B: {text_b}), so the rates within them are not "
+        f"compared. Rerun {side} with: --set {P99_LIMIT}={limit}"
+    )
 
 
 def compare(
@@ -200,10 +218,14 @@ def changes(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> pd.DataFrame:
     """Return the settings, code, versions and machine that differ: a row each, all of it text.
 
     Columns: `kind` ("configuration", "code", "versions" or "machine"), `what` (a column of the
-    run table, or "hardware"), `a` and `b` (the values that only one side has). Settings are
-    compared between matching points, if there are any. A commit that ends in "-dirty" is always
-    listed, because older results do not record its uncommitted changes.
+    run table, "p99_limit_ms" or "hardware"), `a` and `b` (the values that only one side has).
+    Settings are compared between matching points, if there are any. A commit that ends in "-dirty"
+    is always listed, because older results do not record its uncommitted changes.
     """
+    limit_a, limit_b = (
+        f"{limit_ms:g}" if limit_ms else _NONE
+        for limit_ms in map(searched_limit_ms, (runs_a, runs_b))
+    )
     runs_a, runs_b = _prepare_for_matching(runs_a, runs_b)
     keys = _matching_keys(runs_a, runs_b)
     matching_a, matching_b = _runs_of_common_points(runs_a, runs_b, keys)
@@ -215,6 +237,7 @@ def changes(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> pd.DataFrame:
     versions = [key for key in {**runs_a, **runs_b} if key.endswith("_version")]
     rows = [
         *_differences("configuration", ["suite", *settings, "seed"], matching_a, matching_b),
+        *([("configuration", P99_LIMIT, limit_a, limit_b)] if limit_a != limit_b else []),
         *_differences("code", ["own_digests"], matching_a, matching_b),  # The user's own files.
         *_differences("code", ["commit"], runs_a, runs_b),
         *_differences("versions", versions, runs_a, runs_b),
@@ -328,7 +351,7 @@ def _list_values(values: set[Any]) -> str:
     texts = [AUTO if value == CHOSEN else format_value(value) for value in shown]
     if len(values) > _VALUES_SHOWN:
         texts.append("...")
-    return ", ".join(texts) or "none"
+    return ", ".join(texts) or _NONE
 
 
 def group_by_point(runs: pd.DataFrame, keys: Sequence[str]) -> dict[_PointKey, list[Run]]:

@@ -1,7 +1,7 @@
 """Compares a sweep with a baseline, as one sweep that also varies the folder.
 
 Points match by the rule of `paxoscope compare`. Unmatched points stay in the figures and the table,
-without a ratio.
+without a ratio. Each sweep keeps its own p99 limit, because only that one was searched.
 """
 
 import os
@@ -110,6 +110,8 @@ class SweepPair:
             axes = dict.fromkeys([*named.axes, *suite_order.named_by_suite(before).axes, FOLDER])
             named = named._replace(axes=tuple(axes), subject=FOLDER)
         suite_order.remember_baseline(runs, self.titles, named)
+        limits_ms = map(suite_order.searched_limit_ms, (before, after))
+        suite_order.remember_limits(runs, dict(zip(self.titles, limits_ms, strict=True)))
         return Sweep(runs, current.sweep.folder, _points(runs), self._warnings(runs))
 
     @property

@@ -46,6 +46,7 @@ if TYPE_CHECKING:
     from experiments.schema.suite_order import (
         SortKey,
         baseline_name,
+        differing_limits_ms,
         in_order,
         named_by_suite,
         sort_key,

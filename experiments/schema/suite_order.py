@@ -19,6 +19,7 @@ from experiments.suite.run_config import RunConfig
 _ORDER = "suite_order"
 _NAMED = "suite_names"
 _TITLES = "sweep_titles"
+_LIMITS = "sweep_limits_ms"
 
 SortKey = Callable[[Any], tuple[Any, ...]]
 
@@ -96,6 +97,32 @@ def remember_baseline(table: pd.DataFrame, titles: Mapping[str, str], asked: Nam
     table.attrs[_ORDER] = (*table.attrs.get(_ORDER, ()), f"{FOLDER}={baseline}")
     table.attrs[_TITLES] = tuple(titles.items())
     _attach(table, asked)
+
+
+def searched_limit_ms(table: pd.DataFrame) -> float:
+    """Return the p99 limit that the suite of one sweep searches, or 0. It needs `load = "auto"`."""
+    named = named_by_suite(table)
+    return named.p99_limit_ms if named.load else 0.0
+
+
+def remember_limits(table: pd.DataFrame, limits_ms: Mapping[str, float]) -> None:
+    """Give a two-sweep table the `searched_limit_ms` of each folder, the baseline first.
+
+    Its `Named.p99_limit_ms` becomes the current sweep's limit or else the baseline's, so that it
+    is 0 only if no row has a limit.
+    """
+    before_ms, after_ms = limits_ms.values()
+    if before_ms != after_ms:
+        table.attrs[_LIMITS] = tuple(limits_ms.items())
+        _attach(table, named_by_suite(table)._replace(p99_limit_ms=after_ms or before_ms))
+
+
+def differing_limits_ms(table: pd.DataFrame) -> dict[str, float]:
+    """Return the p99 limit of each value of `FOLDER`, the baseline first. 0 stands for none.
+
+    The result is empty unless the table compares two sweeps with different limits.
+    """
+    return dict(table.attrs.get(_LIMITS, ()))
 
 
 def baseline_name(table: pd.DataFrame) -> str:

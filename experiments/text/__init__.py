@@ -91,5 +91,6 @@ if TYPE_CHECKING:
     )
     from experiments.text.summary import save_summary, stamp_of, summarize
     from experiments.text.text_table import Column, TextTable, group_headings, text_table_of
+    from experiments.text.two_limits import both_limits_phrase
 else:
     __getattr__, __dir__ = exports_of(__name__)

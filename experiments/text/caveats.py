@@ -40,6 +40,7 @@ from experiments.schema.rows import Point
 from experiments.schema.validity import is_on_other_hardware
 from experiments.suite import AUTO
 from experiments.text.tags import rule_name
+from experiments.text.two_limits import both_limits_phrase
 
 _LIMITING_SETTING_RULES = [
     name for name, rule in RULES.items() if rule.is_about_peak and rule.severity == "warning"
@@ -123,7 +124,20 @@ def sweep_caveats(sweep: Sweep, table: ComparisonTable) -> list[Caveat]:
         caveat = _of_warning(summary, names_points=is_partial)
         extent = f" in {summary.runs:,} of {total:,} runs" if is_partial else ""
         caveats.append(caveat._replace(label=caveat.label + extent))
-    return caveats
+    return [*_of_two_limits(table), *caveats]
+
+
+def _of_two_limits(table: ComparisonTable) -> list[Caveat]:
+    """Return a caveat if a sweep and its baseline have searched different p99 limits."""
+    limits_ms = suite_order.differing_limits_ms(table.points)
+    if not (limits_ms and table.p99_limit_ms):
+        return []
+    *_, current_ms = limits_ms.values()
+    detail = (
+        f"The throughput is {both_limits_phrase(table.points)}, so it has no ratio to the baseline."
+    )
+    fix = Fix("Rerun the baseline", {"p99_limit_ms": f"{current_ms:g}"})
+    return [Caveat("different p99 limits", detail, fix)]
 
 
 def marked_caveats(

@@ -43,6 +43,8 @@ def change_phrase(runs: pd.DataFrame) -> str:
         others = [*_nouns(settings), *others]
     if others:
         clauses.append(f"changing {listed(others)}")
+    if not clauses and suite_order.differing_limits_ms(runs):
+        return "changing the p99 limit"
     return listed(clauses) or "rerunning the sweep"
 
 

@@ -100,6 +100,8 @@ def differences(baseline: pd.DataFrame, current: pd.DataFrame) -> list[Differenc
     is_setting = changes["kind"] == _SETTING
     keys = [*changes.loc[is_setting, "what"], *regressions.varying_settings(baseline, current)]
     found = list(_of_settings(list(dict.fromkeys(keys)), baseline, current))
+    if regressions.P99_LIMIT in keys:
+        found.append(_of_limits(baseline, current))
     for kind, key, *texts in changes[~is_setting].itertuples(index=False):
         name = _ENVIRONMENT_NAMES.get(key, key.replace("_", " "))
         before, after = (_FULL_COMMIT.sub(r"\1", text) for text in texts)
@@ -140,6 +142,14 @@ def _of_settings(
         unit = shared_unit(key, [*before, *after]) if before != after else ""
         name = setting_names.setting_noun(key, both["service"], both)
         yield Difference(_SETTING, key, name, _listed(before, unit), _listed(after, unit) + unit)
+
+
+def _of_limits(baseline: pd.DataFrame, current: pd.DataFrame) -> Difference:
+    limits_ms = [suite_order.searched_limit_ms(runs) for runs in (baseline, current)]
+    before, after = (f"{each:,g} ms" if each else "none" for each in limits_ms)
+    if all(limits_ms):
+        before = before.removesuffix(" ms")
+    return Difference(_SETTING, regressions.P99_LIMIT, "p99 limit", before, after)
 
 
 def _has_given_rates(runs: pd.DataFrame) -> bool:

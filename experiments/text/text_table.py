@@ -23,6 +23,7 @@ from experiments.schema.bottleneck import LOAD_CAUSES, Bound, CauseKind, busiest
 from experiments.schema.bottleneck_names import short_name
 from experiments.schema.measures import DOWNTIME, DOWNTIME_PARTS, MEASURES, MEDIAN, THROUGHPUT
 from experiments.schema.peak_roles import BEST, RATE
+from experiments.schema.points import FOLDER
 from experiments.schema.rows import Point
 from experiments.suite.definition import PERCENTILE_COLUMNS
 from experiments.suite.run_config import KINDS
@@ -38,6 +39,7 @@ from experiments.text.caveats import (
 from experiments.text.curve_sentences import limit_phrase
 from experiments.text.names import Names, RatioOf
 from experiments.text.setting_names import load_phrase
+from experiments.text.two_limits import own_limit_phrases
 
 Role = Literal["setting", "protocol", "main", "ratio", "part", "number", "detail", "load", "limit"]
 
@@ -248,8 +250,11 @@ class _Columns:
                 is_first = False
 
     def _setting(self, key: str) -> Column:
+        limits = own_limit_phrases(self._table.points) if key == FOLDER else {}
+
         def write(row: Row) -> Text:
-            return Text(self._names.value(row, key), self._names.companions(row, key))
+            notes = [self._names.companions(row, key), limits.get(row.settings[key])]
+            return Text(self._names.value(row, key), ", ".join(filter(None, notes)))
 
         return Column(Text(self._names.heading(key)), "setting", write)
 
@@ -322,7 +327,10 @@ def group_headings(rows: Sequence[Row]) -> tuple[str, str]:
     if others:
         is_auto = any(row.reference and row.reference["peak_role"] == RATE for row in rows)
         load = "the reference rate" if is_auto else "the lowest load"
-    if limit_ms := max((row.p99_limit_ms for row in rows), default=0.0):
+    limit_ms, *other_limits = sorted({row.p99_limit_ms for row in rows}) or [0.0]
+    if other_limits:
+        return f"At each sweep's {'own p99 limit' if limit_ms else 'limit or peak'}", f"At {load}"
+    if limit_ms:
         return f"At {limit_phrase(limit_ms)}", f"At {load}"
     return "At the highest throughput" if has_faults else "At the peak", f"At {load}"
 

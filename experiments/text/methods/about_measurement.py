@@ -35,6 +35,7 @@ from experiments.suite.run_config import WINDOW_ERROR_MAX
 from experiments.text.methods.clauses import for_each, protocol_names
 from experiments.text.methods.references import cite
 from experiments.text.phrases import checked_replies, kind_of_intervals
+from experiments.text.two_limits import both_limits_phrase
 
 DESCRIBED = ("warmup_s", "duration_s", "run_length", "tuned", "planned", "peak_role")
 """The settings that these sentences describe, so that the methods need not list them."""
@@ -84,7 +85,9 @@ def rates(runs: pd.DataFrame) -> Iterator[str]:
             "We measured latency in open loops, and compare it at a reference rate of "
             f"{format_values(rates_rps[:1])} requests/s."
         )
-    if limit_ms := p99_limit_ms(runs):
+    if both := both_limits_phrase(runs):
+        yield f"We report the throughput {both}."
+    elif limit_ms := p99_limit_ms(runs):
         yield (
             f"We report the highest request rate with a p99 latency of at most {limit_ms:,g} ms, "
             f"found by bisection to {RESOLUTION - 1:.0%}."

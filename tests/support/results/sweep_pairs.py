@@ -1,12 +1,21 @@
 """Synthetic sweeps to compare with a baseline."""
 
+from pathlib import Path
 from typing import Any
 
 import pandas as pd
 
 from experiments.analysis.sweep import Sweep
 from experiments.analysis.sweep_pair import Side, SweepPair
-from tests.support.sweeps import speedup_by_hosts, sweep_of, without_noise
+from experiments.suite import Suite
+from tests.support.results.folders import write_results
+from tests.support.sweeps import at_equal_load, speedup_by_hosts, sweep_of, without_noise
+
+_MEDIANS_MS = {
+    "jpaxos": {100: 10.0, 200: 24.0, 208: 26.0, 270: 50.0},
+    "spaxos": {100: 15.0, 270: 18.0, 500: 24.0, 520: 26.0},
+}
+"""The median at each rate. Each p99 is 1.2 times its median."""
 
 
 def sweep(**axes: Any) -> pd.DataFrame:
@@ -19,3 +28,14 @@ def halved(runs: pd.DataFrame, **changes: Any) -> pd.DataFrame:
 
 def pair_of(baseline: pd.DataFrame, current: pd.DataFrame) -> SweepPair:
     return SweepPair(Side("old", Sweep(baseline)), Side("new", Sweep(current)))
+
+
+def write_curves(
+    folder: Path, p99_limit_ms: float = 0.0, description: str = "", **settings: list[Any]
+) -> None:
+    """Write the whole curves of `load = "auto"`, for each combination of some settings."""
+    axes = {"protocol": list(_MEDIANS_MS), **settings}
+    peaks = sweep_of(speedup_by_hosts, **axes)
+    runs = at_equal_load(peaks, lambda protocol, **_: _MEDIANS_MS[protocol])
+    asked: dict[str, Any] = {"description": description, "p99_limit_ms": p99_limit_ms}
+    write_results(folder, runs, Suite(name="synthetic", load="auto", axes=axes, **asked))
