@@ -40,6 +40,7 @@ from experiments.text.numbers import (
     times_text,
 )
 from experiments.text.setting_names import load_phrase, step_phrase
+from experiments.text.two_limits import quoted_limits_phrase
 
 _PREPOSITIONS = {"replicas": "on", REGION: "in", "arrival_rate_rps": "at", "backend": ""}
 
@@ -167,6 +168,7 @@ class _Writer:
         rows, measure = self._table.rows, self._measure
         if isinstance(form, Cost):
             rows, measure = [row for row, _ in form.changes], form.changes[0].ratio.cell.measure
+        quoted = [each.row for each in form.ends] if isinstance(form, Speedup) else rows
         has_loads = any(row.loads for row in rows)
         is_peak = has_loads or any(row.highest["tuned"] for row in rows)
         if self._table.needs_equal_load(measure):
@@ -174,7 +176,8 @@ class _Writer:
                 return []
             otherwise = "at their lowest loads"
         elif self._table.p99_limit_ms:
-            return [f"at {limit_phrase(self._table.p99_limit_ms)}"]
+            own = quoted_limits_phrase(self._table.points, quoted)
+            return [own or f"at {limit_phrase(self._table.p99_limit_ms)}"]
         elif is_peak and suite_order.named_by_suite(self._table.points).p99_limit_ms:
             return ["at the peaks"]  # The rates within the limit are still to come.
         elif MEASURES[measure].compared_at is ComparedAt.RATE_OR_PEAK and is_peak:

@@ -19,7 +19,8 @@ def limit_phrase(limit_ms: float) -> str:
 
 def curve_sentences(table: ComparisonTable, answer: Answer | None) -> Iterator[str]:
     """Yield who misses the latency limit, where the medians cross, and who else ties."""
-    yield from _missed_limit(table)
+    for limit_ms in sorted({row.p99_limit_ms for row in table.rows}):
+        yield from _missed_limit(table, limit_ms)
     if not table.has_rates:
         return
     if answer and isinstance(answer.form, Speedup):
@@ -86,17 +87,18 @@ def _rate(rate_rps: float) -> str:
     return format_three_digits(rate_rps).removesuffix(".00").removesuffix(".0")
 
 
-def _missed_limit(table: ComparisonTable) -> Iterator[str]:
+def _missed_limit(table: ComparisonTable, limit_ms: float) -> Iterator[str]:
     names, missed = Names(table), []
     for contender in table.contenders:
         rows = [row for row in table.rows if row.contender == contender]
+        rows = [row for row in rows if row.p99_limit_ms == limit_ms]
         if count := sum(row.misses_limit for row in rows):
             extent = (
                 f" in {count} of {counted(len(rows), 'combination')}" if count < len(rows) else ""
             )
             missed.append(names.contender(contender) + extent)
     if missed:
-        yield f"No measured rate meets {limit_phrase(table.p99_limit_ms)} for {listed(missed)}."
+        yield f"No measured rate meets {limit_phrase(limit_ms)} for {listed(missed)}."
         for row in table.rows if not table.keys else ():
             if (cell := row.cell(THROUGHPUT)).has_number:
                 yield f"{names.contender(row.contender)} reaches {cell_text(cell)} requests/s."

@@ -1,26 +1,46 @@
-"""Draws a suite's p99 limit across its latency curves, and marks the highest rate within it."""
+"""Draws a suite's p99 limit across its latency curves, and marks the highest rate within it.
+
+A baseline with another limit has a line of its own.
+"""
 
 from collections.abc import Iterator
+from typing import NamedTuple
 
+import pandas as pd
 import plotly.graph_objects as go
 
+from dashboards.figures.drawing import baseline
 from dashboards.figures.drawing.curves import Curve
 from dashboards.figures.drawing.grid import Json
 from dashboards.figures.drawing.guides import guide, halo, legend_entry
-from experiments.analysis import IS_HIGHEST
-from experiments.schema import THROUGHPUT
+from dashboards.figures.style import theme
+from experiments.analysis import IS_HIGHEST, p99_limit_ms
+from experiments.schema import THROUGHPUT, differing_limits_ms
 from experiments.text import limit_phrase
 
 NAME = "limit"
 
 _LINE = {"dash": "longdashdot", "width": 1.2}
+_BASELINE_LINE = _LINE | {"dash": "longdash", "color": baseline.paler(theme.MUTED)}
 
 
-def line(limit_ms: float, x_axis: Json) -> Json:
-    """Return a horizontal line across a panel."""
+class _Limit(NamedTuple):
+    limit_ms: float
+    name: str
+    line: Json
+
+
+def limits_ms(points: pd.DataFrame) -> list[float]:
+    """Return the heights of the `lines`, which the y axis must include."""
+    return [each.limit_ms for each in _limits(points)]
+
+
+def lines(points: pd.DataFrame, x_axis: Json) -> Iterator[Json]:
+    """Yield a horizontal line across a panel for each limit."""
     ends = [10**end if x_axis.get("type") == "log" else end for end in x_axis["range"]]
-    trace = guide(ends, [limit_ms] * 2, limit_phrase(limit_ms), line=_LINE)
-    return dict(trace.update(meta=NAME, showlegend=False).to_plotly_json())
+    for each in _limits(points):
+        trace = guide(ends, [each.limit_ms] * 2, each.name, line=each.line)
+        yield dict(trace.update(meta=NAME, showlegend=False).to_plotly_json())
 
 
 def marks(curve: Curve, colour: str) -> Iterator[Json]:
@@ -30,7 +50,18 @@ def marks(curve: Curve, colour: str) -> Iterator[Json]:
             yield halo(point[THROUGHPUT], point["latency_ms_p99"], colour).to_plotly_json()
 
 
-def explanation(limit_ms: float) -> tuple[go.Scatter, str]:
-    """Return the entry of the legend, and a sentence for the caption."""
-    sentence = "The horizontal line is the p99 limit, and a pale disc the highest rate within it."
-    return legend_entry(limit_phrase(limit_ms), line=_LINE), sentence
+def explanations(points: pd.DataFrame) -> Iterator[tuple[go.Scatter, str]]:
+    """Yield each limit's entry of the legend. The first comes with a sentence for the caption."""
+    sentence = "A horizontal line is a p99 limit, and a pale disc the highest rate within it."
+    for each in _limits(points):
+        yield legend_entry(each.name, line=each.line), sentence
+        sentence = ""
+
+
+def _limits(points: pd.DataFrame) -> list[_Limit]:
+    before_ms, after_ms = differing_limits_ms(points).values() or (0.0, p99_limit_ms(points))
+    both = [
+        _Limit(after_ms, limit_phrase(after_ms), _LINE),
+        _Limit(before_ms, f"{baseline.NAME}: {before_ms:,g} ms", _BASELINE_LINE),
+    ]
+    return [each for each in both if each.limit_ms]

@@ -59,7 +59,7 @@ def measure_panels(
     x = against or SettingAxis(layout)
     columns = [measure, *further.values()]
     limit_ms = p99_limit_ms(layout.points) if against and P99 in columns else 0.0
-    guides = [limit_ms] if limit_ms else []
+    guides = limit_line.limits_ms(layout.points) if limit_ms else []
     y_axes = measure_axes(layout, columns, guides, has_lines=x.has_scale, subject=subject)
     # Bars need a zero, which a logarithmic axis lacks.
     has_bars = not x.has_scale and all(y.get("type") != "log" for y, _ in y_axes)
@@ -108,7 +108,7 @@ class _Drawing:
     def traces(self, panel: Panel, y: Json) -> Iterator[Json]:
         """Yield the traces of a panel that has this y axis."""
         if self._limit_ms:
-            yield limit_line.line(self._limit_ms, self._x.layout)
+            yield from limit_line.lines(self._layout.points, self._x.layout)
         for curve in panel.curves:
             names = {"legendgroup": curve.name, "showlegend": False}
             if self._x.has_groups:  # Otherwise Plotly would set each bar off its name.
@@ -153,7 +153,7 @@ class _Drawing:
         if peak_lines.NAME in kinds:
             yield peak_lines.explanation()
         if limit_line.NAME in kinds:
-            yield limit_line.explanation(self._limit_ms)
+            yield from limit_line.explanations(self._layout.points)
         if crossings.NAME in kinds:
             yield crossings.explanation()
 

@@ -132,6 +132,8 @@ class Row:
         needs_equal_load = MEASURES[measure].needs_equal_load(has_rates=self.has_rates)
         if has_own_loads and needs_equal_load and load_of(own.point) != load_of(base.point):
             return None
+        if not needs_equal_load and self.p99_limit_ms != other.p99_limit_ms:
+            return None
         return Ratio.if_measured(own, base)
 
 
@@ -241,12 +243,17 @@ class ComparisonTable:
             )
             if has_loads:
                 row.loads = [self._at_one_load(row, point) for point in points]
-            if self.p99_limit_ms:
-                row.apply_limit(self.p99_limit_ms)
+            if self.p99_limit_ms and (limit_ms := self._own_limit_ms(highest)):
+                row.apply_limit(limit_ms)
             rows.append(row)
         linked = self._linked(rows, self._combination)
         self._linked([each for row in rows for each in row.loads], self._with_load)
         return linked
+
+    def _own_limit_ms(self, point: Point) -> float:
+        """Return the p99 limit of a point's sweep, or 0. A baseline may have its own."""
+        limits_ms = suite_order.differing_limits_ms(self.points)
+        return limits_ms[cell(point, FOLDER)] if limits_ms else self.p99_limit_ms
 
     def _at_one_load(self, row: Row, point: Point | None = None) -> Row:
         """Return the row for one point of a folded row, by default its only point."""
