@@ -80,9 +80,9 @@ def _unreachable_limit(limit_ms: float, points: Sequence[RunConfig]) -> str:
     if not parts:
         return ""
     return (
-        f"Even without load, the slowest requests take at least {listed(parts)}. There, no rate "
-        f"can meet {with_unit(P99_LIMIT, limit_ms)}. Raise the limit well above "
-        f"{math.ceil(round(highest_ms, 6)):,} ms, or reduce the delays."
+        f"Even without load, the slowest requests take at least {listed(parts)}. That exceeds "
+        f"{with_unit(P99_LIMIT, limit_ms)}, so the search will find no rate there. Raise the limit "
+        f"well above {math.ceil(round(highest_ms, 6)):,} ms, or reduce the delays."
     )
 
 
