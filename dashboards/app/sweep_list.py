@@ -18,11 +18,13 @@ from msgspec.structs import replace
 from dashboards.app import activity, form_links
 from dashboards.app.result_index import ResultIndex, printable
 from experiments.analysis import Sweep
+from experiments.analysis.outline import Outline
 from experiments.analysis.sweep import suite_description
 from experiments.errors import InputError
 from experiments.extras.advice.answer import stored_advice
 from experiments.storage import RUNS_FILE, SUITE_FILE, read_notes, read_runs
 from experiments.text import save_summary, stamp_of, summarize
+from experiments.text.likeness import likeness
 from experiments.text.summary import Summary, load_summary
 from experiments.text.tags import Tone
 
@@ -52,6 +54,9 @@ class ListedSweep(Struct):
     is_running: bool
     add_points: str
     """The path of the form that adds points, or ""."""
+    distance: int
+    likeness: str
+    """Both are the `Likeness` to the sweep that needs a baseline, if the request names one."""
 
 
 class _Commands(NamedTuple):
@@ -67,7 +72,7 @@ class SweepList:
     def __init__(self, results: ResultIndex) -> None:
         self._results = results
         self._summaries: dict[str, Summary] = {}
-        self._unreadable: set[Summary] = set()
+        self._unreadable: list[Summary] = []
 
     def names(self) -> list[str]:
         """Return all sweeps, the latest first, including those that have no run yet."""
@@ -76,10 +81,11 @@ class SweepList:
         begun = [name for name in (*running, *stopped) if os.path.isfile(root / name / SUITE_FILE)]
         return list(dict.fromkeys([*begun, *self._results.all_names()]))
 
-    def rows(self, names: Iterable[str]) -> list[ListedSweep]:
-        """Return the rows of some `names`."""
+    def rows(self, names: Iterable[str], like: str = "") -> list[ListedSweep]:
+        """Return the rows of some `names`, as baselines for the listed sweep `like`, if any."""
         commands = self._commands()
-        return [self._row(name, commands) for name in names]
+        outline = self._outline(like, commands) if like else Outline()
+        return [self._row(name, commands, outline) for name in names]
 
     def summarize(self, name: str) -> None:
         """Compute a pending summary. Store it only if this request may change results."""
@@ -96,7 +102,7 @@ class SweepList:
             if not isinstance(error, InputError):
                 _log.exception("%s cannot be summarized", printable(name))
             summary = Summary(stamp, answer=printable(str(error)))
-            self._unreadable.add(summary)
+            self._unreadable.append(summary)
         else:
             if activity.can_start_suites(self._results):
                 save_summary(folder, summary)
@@ -107,6 +113,15 @@ class SweepList:
         stopped = activity.unfinished_folders(self._results, running)
         return _Commands([command.folder for command in running], stopped)
 
+    def _outline(self, name: str, commands: _Commands) -> Outline:
+        """Return a sweep's outline. While it runs, an earlier one will do."""
+        is_running = any(activity.is_within(name, each) for each in commands.running)
+        if is_running and name in self._summaries:
+            return self._summaries[name].outline
+        self.summarize(name)
+        summary = self._summary(name, self._results.root / name)
+        return summary.outline if summary else Outline()
+
     def _summary(self, name: str, folder: Path) -> Summary | None:
         stamp = stamp_of(folder)
         known = self._summaries.get(name)
@@ -115,7 +130,7 @@ class SweepList:
         # No page can open a non-UTF-8 name, even if a summary was stored before a rename.
         return load_summary(folder, stamp) if printable(name) == name else None
 
-    def _row(self, name: str, commands: _Commands) -> ListedSweep:
+    def _row(self, name: str, commands: _Commands, like: Outline) -> ListedSweep:
         folder = self._results.root / name
         found = self._summary(name, folder)
         summary = found or Summary("", title=suite_description(folder)[0])
@@ -125,6 +140,7 @@ class SweepList:
         status, tone = self._status(summary, is_running=is_running, is_stopped=is_stopped)
         notes = read_notes(folder)
         default_title = summary.title or printable(folder.absolute().name)
+        distance, about_match = likeness(like, summary.outline)
         return ListedSweep(
             name=printable(name),
             title=notes.title or default_title,
@@ -144,6 +160,8 @@ class SweepList:
             is_pending=not (found or is_running) and os.path.lexists(folder / RUNS_FILE),
             is_running=is_running,
             add_points=form_links.add_points_path(name) if summary.runs and not is_running else "",
+            distance=distance,
+            likeness=about_match,
         )
 
     def _status(self, summary: Summary, *, is_running: bool, is_stopped: bool) -> tuple[str, Tone]:

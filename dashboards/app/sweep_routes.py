@@ -12,7 +12,7 @@ from flask import Response, abort, request
 
 from dashboards.app import activity
 from dashboards.app.result_index import ResultIndex, printable
-from dashboards.app.sweep_list import SweepList
+from dashboards.app.sweep_list import ListedSweep, SweepList
 from experiments.errors import InputError
 from experiments.storage import read_notes, trash
 from experiments.storage.notes import StaleEditError, edit_notes
@@ -32,6 +32,8 @@ class _Body(msgspec.Struct):
     previous: dict[str, str] = {}
     """The title and the note from which an edit started; by default, the stored ones."""
     id: str = ""
+    like: str = ""
+    """The sweep that needs a baseline. The list takes it as a query parameter."""
 
 
 def connect(app: Dash, results: ResultIndex) -> None:
@@ -55,7 +57,7 @@ class _Routes:
         ]
         return _json(
             {
-                "sweeps": self._list.rows(self._list.names()),
+                "sweeps": self._rows(self._list.names(), request.args.get("like", "")),
                 "can_edit": can_edit,
                 "trash": deleted,
                 "trash_folder": printable(str(root / trash.TRASH_FOLDER)),
@@ -92,7 +94,11 @@ class _Routes:
         names = [name for name in self._list.names() if printable(name) in wanted]
         for name in names:
             self._list.summarize(name)
-        return {"sweeps": self._list.rows(names)}
+        return {"sweeps": self._rows(names, body.like)}
+
+    def _rows(self, names: list[str], like: str) -> list[ListedSweep]:
+        """Return the rows of some sweeps. `like` is ignored unless it is a listed sweep."""
+        return self._list.rows(names, like if like and like in self._list.names() else "")
 
     def _edit(self, body: _Body) -> None:
         folder = self._results.root / self._listed(body.name)

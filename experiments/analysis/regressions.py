@@ -298,6 +298,11 @@ def varying_settings(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> list[str]:
     return _matching_keys(*_prepare_for_matching(runs_a, runs_b))
 
 
+def as_matched(runs: pd.DataFrame) -> pd.DataFrame:
+    """Return the runs of one side that can match another's, with the settings that must agree."""
+    return _prepare_for_matching(runs, runs)[0]
+
+
 def _matching_keys(prepared_a: pd.DataFrame, prepared_b: pd.DataFrame) -> list[str]:
     swept = {*swept_settings(prepared_a), *swept_settings(prepared_b)}
     keys = [key for key in _SETTINGS if key in swept]

@@ -12,6 +12,7 @@ import msgspec
 
 from experiments import __version__
 from experiments.analysis.comparison_table.table import ComparisonTable
+from experiments.analysis.outline import Outline
 from experiments.analysis.sweep import Sweep
 from experiments.schema.validity import has_failed, is_on_other_hardware, is_unsafe
 from experiments.storage.atomic_files import replace_file
@@ -40,6 +41,7 @@ class Summary(msgspec.Struct, frozen=True):
     runs: int = 0
     failed: int = 0
     unsafe: int = 0
+    outline: Outline = Outline()
 
 
 def summarize(sweep: Sweep, stamp: str) -> Summary:
@@ -58,6 +60,7 @@ def summarize(sweep: Sweep, stamp: str) -> Summary:
         runs=len(runs),
         failed=int(has_failed(runs).sum()),
         unsafe=int(is_unsafe(runs).sum()),
+        outline=Outline.of(sweep),
     )
 
 

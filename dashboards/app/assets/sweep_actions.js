@@ -1,11 +1,11 @@
 // What the sweep list and its dialogs share: requests, navigation and elements. See sweep_routes.py.
 
 globalThis.paxoscopeSweeps = {
-    // Read the list or, with an action, post a body. Throws an Error whose message is for the user.
+    // Read the list with a query or, with an action, post a body. Throws an Error whose message is for the user.
     async request(action, body) {
         const address = globalThis.paxoscopePrefix.address("/activity/sweeps");
         const post = { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) };
-        const response = await (action ? fetch(`${address}/${action}`, post) : fetch(address));
+        const response = await (action ? fetch(`${address}/${action}`, post) : fetch(`${address}?${new URLSearchParams(body)}`));
         const answer = await response.json().catch(() => ({ error: `The server answered ${response.status}.` }));
         if (answer.error) throw new Error(answer.error, { cause: answer });
         return answer;

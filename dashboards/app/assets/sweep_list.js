@@ -6,7 +6,7 @@
     const { element } = sweeps;
 
     const COLUMNS = { title: "Sweep", answer: "Result", varied: "Varied", where: "Where", status: "Status", date: "Date" };
-    const SEARCHED = [...Object.keys(COLUMNS), "name", "note", "protocols"];
+    const SEARCHED = [...Object.keys(COLUMNS), "name", "note", "protocols", "likeness"];
     const PAGE_ROWS = 40;
     const SUMMARIES_PER_REQUEST = 4;
     const RELOAD_MS = 10_000;
@@ -44,6 +44,7 @@
             const table = element("table", {}, head, this.#body);
             const tools = element("div", { className: "search" }, this.#search, this.#count);
             this.#more.hidden = true;
+            if (this.#like) this.#order = { key: "distance", sign: 1 };
             this.replaceChildren(tools, table, this.#empty, this.#more, this.#trash, this.#message);
             this.#search.oninput = () => this.#draw(PAGE_ROWS);
             this.onkeydown = (event) => this.#onKey(event);
@@ -59,7 +60,7 @@
         async load() {
             try {
                 const formerTrash = JSON.stringify(this.#listing.trash);
-                this.#listing = await sweeps.request();
+                this.#listing = await sweeps.request("", this.#like && { like: this.#like });
                 if (JSON.stringify(this.#listing.trash) !== formerTrash) this.#drawTrash();
                 this.#draw();
             } catch (error) {
@@ -71,6 +72,11 @@
             return this.#listing.can_edit && this.parameter === "folder";
         }
 
+        // The sweep that needs a baseline, or "". The most similar sweeps then come first.
+        get #like() {
+            return this.parameter === "baseline" ? this.shown : "";
+        }
+
         // --- Drawing -----------------------------------------------------------------------------
 
         #draw(rowsMax = this.#rowsMax) {
@@ -78,7 +84,7 @@
             const { key, sign } = this.#order;
             const all = this.#listing.sweeps.filter(({ name }) => this.parameter === "folder" || name !== this.shown);
             const words = this.#search.value.toLowerCase().match(/\S+/g) ?? [];
-            const found = all.filter((sweep) => matches(sweep, words)).sort((a, b) => sign * byText(a[key], b[key]));
+            const found = all.filter((sweep) => matches(sweep, words)).sort((a, b) => sign * byText(a[key], b[key]) || byText(b.date, a.date));
             const drawn = found.slice(0, rowsMax);
             this.#drawRows(drawn);
 
@@ -125,7 +131,7 @@
             const status = sweep.status && element("span", { className: `state ${sweep.tone}` }, sweep.status);
             const origin = [sweep.name !== sweep.title && sweep.name, sweep.parent && `rerun of ${sweep.parent}`];
             const cells = {
-                title: [link, small(origin.filter(Boolean).join(", ")), small(sweep.note, "note")],
+                title: [link, small(origin.filter(Boolean).join(", ")), small(sweep.likeness, "likeness"), small(sweep.note, "note")],
                 answer: [sweep.answer],
                 varied: [sweep.varied, small(sweep.protocols)],
                 where: [sweep.where],
@@ -178,7 +184,7 @@
         async #summarize(names) {
             if (this.#isSummarizing || !names.length || !this.isConnected) return;
             this.#isSummarizing = true;
-            const answer = await sweeps.request("summarize", { names }).catch(() => null);
+            const answer = await sweeps.request("summarize", { names, like: this.#like }).catch(() => null);
             this.#isSummarizing = false;
             if (!answer) return; // The next `load` tries again.
             this.#listing.sweeps = this.#listing.sweeps.flatMap((sweep) =>

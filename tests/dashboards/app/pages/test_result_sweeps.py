@@ -4,6 +4,7 @@ import json
 import shutil
 from itertools import permutations
 from pathlib import Path
+from typing import Any
 
 import pytest
 from playwright.sync_api import Browser, expect
@@ -172,6 +173,28 @@ def test_copies_with_equal_run_ids_have_all_figures_code_panels_and_exports(
     for item in ("Table (CSV)", "Table (LaTeX)"):
         text = client.get(*links(page)[item]).text
         assert all(name in text for name in choices.folders)
+
+
+def test_compare_with_lists_the_most_similar_sweep_first_and_unmatched_ones_last(
+    browser: Browser, tmp_path: Path
+) -> None:
+    """The latest sweep is the worst baseline, so the usual order is the reverse."""
+    changes: dict[str, dict[str, Any]] = {
+        "shown": {},
+        "near": {"network_delay_ms": 9.0},
+        "far": {"network_delay_ms": 9.0, "request_bytes": 77, "replicas": 5},
+        "unmatched": {"clients": [7, 8] * 2},
+    }
+    for day, (name, change) in enumerate(changes.items(), start=1):
+        runs = without_noise(sweep_of(clients=[10, 100]))
+        write_results(
+            tmp_path / name, runs.assign(started_at=f"2026-01-0{day}T00:00:00+00:00", **change)
+        )
+    with open_site(browser, tmp_path) as site:
+        page = site.open("/", folder="shown")
+        page.get_by_role("button", name="Compare with").click()
+        expect(page.locator("sweep-list td.title")).to_contain_text(["near", "far", "unmatched"])
+        expect(page.locator("sweep-list .likeness")).to_contain_text(["delay", "3", "no match"])
 
 
 @pytest.mark.long
