@@ -15,6 +15,7 @@ from dashboards.figures.failures import Failure
 from dashboards.figures.host_usage import PER_REQUEST, UTILIZATION, usage_of_hosts
 from dashboards.figures.selection.choices import CARDS, FigureChoice
 from dashboards.figures.style import theme
+from dashboards.report import page_baseline
 from dashboards.report.page_style import restyle
 from experiments.analysis import Sweep
 
@@ -82,6 +83,8 @@ def draw(choice: FigureChoice, sweep: Sweep) -> Card | Failure:
 
 def _restyle(figure: go.Figure, plot: theme.FigureType[...]) -> None:
     restyle(figure)
+    if "panels" in facts_of(figure):
+        page_baseline.shorten(figure)
     if plot in (*CARDS, latency_cdf):
         figure.update_layout(meta={**facts_of(figure), "is_stackable": True})  # stacked_panels.js
     if plot is latency_cdf:

@@ -12,6 +12,7 @@ from dashboards.figures.ratio_maps import MAPS
 from dashboards.figures.selection.choices import FigureChoice, first_figures
 from dashboards.figures.style import theme
 from dashboards.figures.time_series.side_by_side import faults_over_time
+from dashboards.report import page_baseline
 from dashboards.report.page_style import restyle
 from experiments.analysis import REGION, ComparisonTable, Sweep
 from experiments.suite import PERCENTILE_COLUMNS
@@ -61,6 +62,7 @@ def draw(choice: FigureChoice, sweep: Sweep) -> go.Figure | Failure:
     if isinstance(figure, Failure):
         return figure
     restyle(figure)
+    page_baseline.shorten(figure)
     y_title, *others = {panel["y_title"] for panel in facts_of(figure)["panels"]}
     if not others and choice.plot not in MAPS:
         unit = figure_text(y_title.rpartition("(")[2].removesuffix(")"))

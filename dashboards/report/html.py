@@ -52,8 +52,8 @@ def figure_markup(figure: go.Figure) -> Markup:
 def _phone_share(column: Column) -> int:
     """Return a column's relative width on a phone, in the line of a row's numbers."""
     if column.role == "main" or column.measure == THROUGHPUT:
-        return 3
-    return 2 if column.role in ("ratio", "number") else 0
+        return 8
+    return {"ratio": 7, "number": 6}.get(column.role, 0)
 
 
 _ENVIRONMENT = Environment(

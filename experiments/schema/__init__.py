@@ -50,6 +50,7 @@ if TYPE_CHECKING:
         in_order,
         named_by_suite,
         sort_key,
+        sweep_titles,
     )
     from experiments.schema.tables import EVENTS_COLUMNS
     from experiments.schema.validity import is_valid

@@ -22,7 +22,6 @@ from experiments.suite import AUTO
 from experiments.suite.links import UPLINK
 from experiments.suite.run_config import DECLARED, RunConfig, setting_unit
 from experiments.text.fault_names import schedule_names
-from experiments.text.markup import shorten_apart
 from experiments.text.places import place_name
 
 READS = {
@@ -71,7 +70,8 @@ _CASE_LABELS = {("designs", "turns"): "rotating owners", ("slow_hosts", "turns")
 LINK_RATE = Label("Link rate", "{value} links")
 """The label of the uplink where it stands for both directions."""
 
-_TITLE_LENGTH_MAX = 48
+_TITLE_LENGTH_MAX = 24
+"""A longer title of a sweep would widen its column of the table, or wrap in it."""
 
 _UNITS = {"ns": "ns", "us": "µs", "ms": "ms", "s": "s", "mbit": "Mbit/s", "mb": "MB/s"}
 _UNITS |= {"rps": "requests/s"}
@@ -120,9 +120,7 @@ def value_texts(
         return schedule_names(values)
     texts = {value: _value_text(key, value) for value in values}
     if key == FOLDER and points is not None:
-        titles = sweep_titles(points)
-        short = shorten_apart(map(format_value, titles.values()), _TITLE_LENGTH_MAX)
-        texts |= {name: text for name, text in zip(titles, short, strict=True) if name in texts}
+        texts |= {name: text for name, text in _sweep_labels(points).items() if name in texts}
     if key == "case" and points is not None and "suite" in points:
         suites = set(points["suite"])
         texts |= {
@@ -201,6 +199,14 @@ def _label(key: str, points: pd.DataFrame | None) -> Label:
     if key in DECLARED:
         return DECLARED[key].label
     return Label("Sweep" if key == FOLDER else key.replace("_", " ").capitalize(), "{value}")
+
+
+def _sweep_labels(points: pd.DataFrame) -> dict[str, str]:
+    """Return the titles of two compared sweeps by folder, or their roles if a title is long."""
+    titles = {name: format_value(title) for name, title in sweep_titles(points).items()}
+    if all(len(title) <= _TITLE_LENGTH_MAX for title in titles.values()):
+        return titles
+    return dict(zip(titles, ("baseline", "this sweep"), strict=True))
 
 
 def _storage_without_preset(points: pd.DataFrame) -> str:

@@ -329,7 +329,7 @@ def group_headings(rows: Sequence[Row]) -> tuple[str, str]:
         load = "the reference rate" if is_auto else "the lowest load"
     limit_ms, *other_limits = sorted({row.p99_limit_ms for row in rows}) or [0.0]
     if other_limits:
-        return f"At each sweep's {'own p99 limit' if limit_ms else 'limit or peak'}", f"At {load}"
+        return "At each p99 limit" if limit_ms else "At the limit or peak", f"At {load}"
     if limit_ms:
         return f"At {limit_phrase(limit_ms)}", f"At {load}"
     return "At the highest throughput" if has_faults else "At the peak", f"At {load}"

@@ -86,6 +86,11 @@ def _texts(shown: Any) -> Iterator[str]:
 
 
 def traces(figures: dict[str, go.Figure]) -> dict[str, Any]:
-    """Return what figures draw, without the names of rows. These differ in a page's code."""
-    drawn = {name: each.update_traces(customdata=None) for name, each in figures.items()}
-    return {name: json.loads(each.to_json())["data"] for name, each in drawn.items()}
+    """Return what figures draw, without what differs in a page's code.
+
+    That is the names of rows, and how the legend is grouped: a page has one entry for a baseline.
+    """
+    unset = dict.fromkeys(["customdata", "legendgroup", "legendrank", "showlegend"])
+    drawn = {name: each.update_traces(unset) for name, each in figures.items()}
+    data = {name: json.loads(each.to_json())["data"] for name, each in drawn.items()}
+    return {name: [each for each in data[name] if each.get("name") != "baseline"] for name in data}

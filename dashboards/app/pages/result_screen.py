@@ -13,6 +13,8 @@ from dashboards.app.pages import point_panel, result_figures
 from dashboards.app.pages.result_choices import Choices, percentile_selector, table_selectors
 from dashboards.app.pages.result_figures import Drawn
 from dashboards.app.result_index import ResultIndex
+from dashboards.figures.drawing.grid import facts_of
+from dashboards.figures.failures import Failure
 from dashboards.figures.ratio_maps import price_map
 from dashboards.figures.selection.choices import leading_map
 from dashboards.figures.style import theme
@@ -51,7 +53,8 @@ class Screen:
 
     def layout(self, actions: Sequence[Any], remarks: Sequence[Any] = ()) -> Any:
         """Return the screen, with `actions` beside its title and `remarks` above its figures."""
-        parts = [head(headline_of(self._sweep, self.table), actions, self._address_of), *remarks]
+        texts = headline_of(self._sweep, self.table)
+        parts = [head(texts, actions, self._address_of, self._about_sweeps), *remarks]
         if self.table is not None:
             figures = result_figures.card(self.figures, self._chosen, leading_map(self.table))
             parts += [figures, self._table_card()]
@@ -60,6 +63,12 @@ class Screen:
     def unstated(self, warnings: pd.DataFrame) -> pd.DataFrame:
         """Return the warnings that the screen does not state."""
         return self._texts.unstated(warnings) if self._texts else warnings
+
+    @property
+    def _about_sweeps(self) -> str:
+        """What tells the baseline from the sweep. The figures leave that to the baseline's bar."""
+        drawn = (each.figure for each in self.figures if not isinstance(each.figure, Failure))
+        return next((facts_of(figure).get("sweeps", "") for figure in drawn), "")
 
     def _address_of(self, change: Change) -> str:
         """Return the form's address for a fix. It reruns the baseline if only that needs it."""
@@ -95,18 +104,22 @@ class Screen:
 
 
 def head(
-    texts: Headline, actions: Sequence[Any], address_of: Callable[[Change], str] | None = None
+    texts: Headline,
+    actions: Sequence[Any],
+    address_of: Callable[[Change], str] | None = None,
+    about_sweeps: str = "",
 ) -> Any:
     """Return the title with some actions beside it, and below it the tags and the answer."""
     tags = [_tag(tag, address_of) for tag in texts.tags]
     if further := texts.further_conditions:
         folded: list[Any] = [html.Summary(f"+{len(further)}"), f" {', '.join(further)}"]
         tags.append(html.Details(folded, className="tag"))
+    conditions = "; ".join(filter(None, [about_sweeps, texts.conditions]))
     parts = [
         html.H1(texts.title),
         html.Div(list(actions), className="actions"),
         html.Div(tags, className="tags"),
-        html.Div(texts.conditions, id="conditions", hidden=True),  # For exported images.
+        html.Div(conditions, id="conditions", hidden=True),  # For exported images.
     ]
     if texts.answer:
         words = [

@@ -11,6 +11,9 @@ from dashboards.figures.style import theme
 
 NAME = "baseline"
 
+SUFFIX = f" ({NAME})"
+"""Follows the name that a curve has in the current sweep."""
+
 MEANING = "The baseline sweep is drawn paler."
 
 _WHITE_SHARE = 0.45
@@ -27,8 +30,9 @@ def fade(trace: dict[str, Any], protocol: str) -> dict[str, Any]:
     faded = trace | {
         key: _with_paler_colours(trace[key]) for key in trace.keys() & {"line", "marker"}
     }
-    if trace["type"] == "bar":
-        faded["marker"] |= bar_outline(protocol)
+    outline = bar_outline(protocol)
+    if trace["type"] == "bar" or trace.get("marker", {}).get("line") == outline["line"]:
+        faded["marker"] |= outline
     return faded | {"opacity": _OPACITY}
 
 

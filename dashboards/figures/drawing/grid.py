@@ -9,6 +9,7 @@ The figure is built from dicts in one step, because Plotly validates all of it a
   `y_title`. The texts are plain.
 - `notes`: the lines of plain text above the panels, which are one annotation named `NOTES`.
 - `marks`: sentences that explain the marks that were drawn.
+- `sweeps`, with a baseline: the part of the notes that tells it from the current sweep.
 - `where`, in some figures: the drawn values of settings whose other values may be left out.
 """
 
@@ -103,7 +104,7 @@ def draw_grid(
     lines, marks = [line for line in (layout.note, *notes) if line], list(marks)
     if scales := _scales_note(subplots):
         (lines if prints_scales else marks).append(scales)
-    note_lines = [part for line in lines for part in _lines(line, _LINE_LENGTH)]
+    note_lines = _note_lines(lines)
 
     panel_height = panel_height or _PANEL_HEIGHTS.get(rows, _LOW_PANEL_HEIGHT)
     upper_axes = [x for (x, _), each in zip(axes, subplots, strict=True) if each.row < rows - 1]
@@ -179,6 +180,23 @@ def with_printed_values(figure: go.Figure, note: str, heading_pixels: float = 0)
     )
 
 
+def remove_note(figure: go.Figure, text: str) -> None:
+    """Remove a text from the notes of a grid, and shrink the figure by the saved lines."""
+    notes = facts_of(figure)["notes"]
+    kept = [rest for note in notes if (rest := note.replace(text, "").removesuffix("; "))]
+    before, after = _note_lines(notes), _note_lines(kept)
+    figure.update_annotations(text="<br>".join(map(figure_text, after)), selector={"name": NOTES})
+    if not after:
+        figure.layout.annotations = [
+            each for each in figure.layout.annotations if each.name != NOTES
+        ]
+    saved = _LINE * (len(before) - len(after))
+    figure.layout.meta = {**facts_of(figure), "notes": kept}
+    figure.update_layout(
+        height=figure.layout.height - saved, margin_t=figure.layout.margin.t - saved
+    )
+
+
 def facts_of(figure: go.Figure) -> Mapping[str, Any]:
     """Return what a figure records about its layout. Only a grid has all keys."""
     return figure.layout.meta or {}
@@ -187,6 +205,10 @@ def facts_of(figure: go.Figure) -> Mapping[str, Any]:
 def wrapped(text: str, length: int) -> str:
     """Return plain text as HTML, in lines of about `length` characters."""
     return "<br>".join(map(figure_text, _lines(text, length)))
+
+
+def _note_lines(notes: Iterable[str]) -> list[str]:
+    return [line for note in notes for line in _lines(note, _LINE_LENGTH)]
 
 
 def _lines(text: str, length: int) -> list[str]:

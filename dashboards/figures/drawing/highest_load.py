@@ -1,6 +1,7 @@
 """Lays out figures that show runs at one load, with several panels side by side for each."""
 
 import re
+from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -9,6 +10,7 @@ from typing import Any
 import pandas as pd
 import plotly.graph_objects as go
 
+from dashboards.figures.drawing import baseline
 from dashboards.figures.drawing.curves import Curve, busiest
 from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.drawing.layout import Layout, Panel, View, place_settings
@@ -92,11 +94,19 @@ def with_loads_in_labels(layout: Layout) -> Layout:
 
 
 def _loads_by_name(curves: Sequence[Curve]) -> str:
-    """Return a text such as "JPaxos at 280, S-Paxos at 1,110 requests/s"."""
-    parts = [f"{plain_text(each.name)} at {load_phrase(each.records[0])}" for each in curves]
-    if len({part.split()[-1] for part in parts}) == 1:  # A shared unit is written once.
-        parts[:-1] = [part.rpartition(" ")[0] for part in parts[:-1]]
-    return ", ".join(parts)
+    """Return a text such as "JPaxos at 280, S-Paxos at 1,110 requests/s".
+
+    A curve is named once with its baseline, as in "JPaxos at 280 → 210 requests/s".
+    """
+    loads = {plain_text(each.name): load_phrase(each.records[0]) for each in curves}
+    unit, *others = {load.split()[-1] for load in loads.values()} or {""}
+    ending = "" if others or not unit else f" {unit}"  # A shared unit is written once.
+    by_name = defaultdict(list)
+    for name, load in loads.items():
+        twin = name.removesuffix(baseline.SUFFIX)
+        by_name[twin if twin in loads else name].append(load.removesuffix(ending))
+    steps = {name: " \N{RIGHTWARDS ARROW} ".join(dict.fromkeys(by_name[name])) for name in by_name}
+    return ", ".join(f"{name} at {step}" for name, step in steps.items()) + ending
 
 
 def _unstated_loads(layout: Layout, panel: Panel) -> dict[str, str]:

@@ -23,6 +23,7 @@ from typing import Any, Literal, NamedTuple
 import numpy as np
 import pandas as pd
 
+from dashboards.figures.drawing import baseline as baseline_look
 from dashboards.figures.drawing.curves import Curve, at_lowest_load, number_duplicates
 from dashboards.figures.drawing.view import View as View  # noqa: PLC0414 # Callers need both names.
 from dashboards.figures.style import theme
@@ -51,6 +52,7 @@ from experiments.schema import (
     named_by_suite,
     records_of,
     sort_key,
+    sweep_titles,
     with_variants,
     without_lower_loads,
 )
@@ -133,6 +135,8 @@ class Layout:
     colour: str = PROTOCOL
     in_legend: Sequence[str] = ()
     """The further settings that the legend may name beside the protocol."""
+    sweeps: str = ""
+    """What tells an overlaid baseline from the current sweep, as plain text, or ""."""
 
     @property
     def shape(self) -> tuple[int, int]:
@@ -147,12 +151,14 @@ class Layout:
     @property
     def note(self) -> str:
         """The printed values in one line of plain text, or ""."""
-        return "; ".join(filter(None, [*(each.text for each in self.printed), self.tuning]))
+        texts = [*(each.text for each in self.printed), self.tuning, self.sweeps]
+        return "; ".join(filter(None, texts))
 
     @property
     def facts(self) -> dict[str, Any]:
         """The places as JSON, which a figure carries in `layout.meta`."""
         places = {"x": self.x, "colour": self.colour, "rows": self.rows, "columns": self.columns}
+        places |= {"sweeps": self.sweeps} if self.sweeps else {}
         return places | {"printed": [each._asdict() for each in self.printed]}
 
 
@@ -236,6 +242,7 @@ def place_settings(
         tuning=tuning if "tuned" in drawn and drawn["tuned"].all() else "",
         view=view,
         in_legend=sweep.in_legend,
+        sweeps=sweep.describe_sweeps(shown),
     )
 
 
@@ -312,17 +319,32 @@ class _Sweep:
     def is_baseline(self, position: int) -> bool:
         return bool(self._baseline) and self.column(FOLDER)[position] == self._baseline
 
+    def describe_sweeps(self, positions: Iterable[int]) -> str:
+        """Return the settings that differ between the overlaid sweeps, or else their titles."""
+        keys = [key for key in self.in_legend if key in self._between_sweeps and key != FOLDER]
+        a_row_of = {self.is_baseline(position): position for position in positions}
+        if not (self._between_sweeps and a_row_of):
+            return ""
+        titles = sweep_titles(self._asked)
+        short = dict(zip(titles, shorten_apart(titles.values(), _LABEL_LENGTH_MAX), strict=True))
+        texts = {
+            is_baseline: self._words(keys, position) or short[self.column(FOLDER)[position]]
+            for is_baseline, position in a_row_of.items()
+        }
+        names = {True: baseline_look.NAME, False: "this sweep"}
+        return "; ".join(f"{names[side]}: {texts[side]}" for side in names if side in texts)
+
     def look(self, position: int) -> tuple[Any, ...]:
         """Return what decides a row's dashes and marker. A curve shares them with its baseline."""
         keys = [key for key in self.dimensions[PROTOCOL].keys if key not in self._between_sweeps]
         return tuple(self.column(key)[position] for key in keys)
 
     def legend(self, position: int) -> str:
-        """Return the name of a row's curve, as plain text."""
+        """Return the name of a row's curve, as plain text. `describe_sweeps` says the rest."""
         protocol = self.column(PROTOCOL)[position]
         name = theme.short_name(protocol)
         keys = []
-        for key in self.in_legend:
+        for key in (each for each in self.in_legend if each not in self._between_sweeps):
             value = self.column(key)[position]
             pairs = zip(self.column(PROTOCOL), self.column(key), strict=True)
             is_unset = value == "" and not any(other for each, other in pairs if each == protocol)
@@ -331,10 +353,8 @@ class _Sweep:
             if key == "case" and letters(name) in letters(value):
                 name = ""  # The case names its protocol.
             keys.append(key)
-        if FOLDER in keys and self._between_sweeps.intersection(keys) - {FOLDER}:
-            keys.remove(FOLDER)  # The changed settings say more than the sweep's name.
         text = ", ".join(filter(None, [name, self._words(keys, position)]))
-        return f"{text} (baseline)" if self.is_baseline(position) else text
+        return text + baseline_look.SUFFIX if self.is_baseline(position) else text
 
     def _words(self, keys: Sequence[str], position: int) -> str:
         said = [key for key in keys if key != "tuned" or len(keys) == 1]

@@ -31,11 +31,23 @@ def pair_of(baseline: pd.DataFrame, current: pd.DataFrame) -> SweepPair:
 
 
 def write_curves(
-    folder: Path, p99_limit_ms: float = 0.0, description: str = "", **settings: list[Any]
+    folder: Path,
+    p99_limit_ms: float = 0.0,
+    description: str = "",
+    repeats: int = 1,
+    **settings: list[Any],
 ) -> None:
     """Write the whole curves of `load = "auto"`, for each combination of some settings."""
     axes = {"protocol": list(_MEDIANS_MS), **settings}
     peaks = sweep_of(speedup_by_hosts, **axes)
     runs = at_equal_load(peaks, lambda protocol, **_: _MEDIANS_MS[protocol])
+    runs = pd.concat([_repeat(runs, number) for number in range(repeats)], ignore_index=True)
     asked: dict[str, Any] = {"description": description, "p99_limit_ms": p99_limit_ms}
     write_results(folder, runs, Suite(name="synthetic", load="auto", axes=axes, **asked))
+
+
+def _repeat(runs: pd.DataFrame, number: int) -> pd.DataFrame:
+    """Return a repeat of some runs, whose latencies are 3% higher than the previous repeat's."""
+    latencies = runs.filter(like="latency_ms") * 1.03**number
+    ids = runs["run_id"] + f"-{number}"
+    return runs.assign(**latencies, run_id=ids, repeat=number, seed=runs["seed"] + number)

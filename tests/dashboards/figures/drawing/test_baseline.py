@@ -41,7 +41,7 @@ def test_each_line_has_a_paler_twin_in_its_panel(
     overlaid = draw(pair_of(old, new).sweep.points)
 
     def looks(traces: list[Any]) -> list[Any]:
-        return [(each.xaxis, each.x, each.y, each.line, each.marker.symbol) for each in traces]
+        return [(each.xaxis, each.x, each.y, each.line.dash, each.marker.symbol) for each in traces]
 
     for traces, runs in zip(pale_and_solid(overlaid), (old, new), strict=True):
         _, alone = pale_and_solid(draw(Sweep(runs).points))
@@ -49,14 +49,16 @@ def test_each_line_has_a_paler_twin_in_its_panel(
 
 
 @pytest.mark.system
-def test_bars_stand_beside_their_baseline_and_the_legend_names_the_change() -> None:
+def test_bars_stand_beside_their_baseline_and_a_note_names_the_change() -> None:
     old = sweep(network_delay_ms=[0.1])
     figure = throughput(pair_of(old, halved(old, network_delay_ms=5.0)).sweep.points)
     pale, solid = pale_and_solid(figure)
     assert [bar.y for bar in pale + solid] == [(300,), (600,), (150,), (300,)]
     assert len({bar.offsetgroup for bar in pale + solid}) == 2
     assert all(bar.marker.line.width for bar in pale), "or they would look like lower bounds"
-    assert ["0.1 ms" in name for name in legend_of(figure)] == [True, False, True, False]
+    assert ["baseline" in name for name in legend_of(figure)] == [True, False, True, False]
+    (note,) = figure.layout.meta["notes"]
+    assert note.index("baseline") < note.index("0.1 ms") < note.index("5 ms")
 
 
 @pytest.mark.system
