@@ -7,12 +7,10 @@ import math
 from collections import defaultdict
 from collections.abc import Sequence
 
-from actors.protocols.clients import regions
-from actors.protocols.registry import LEADER, PROTOCOLS
 from dashboards.app.form.fields import with_unit
 from dashboards.app.form.loads import P99_LIMIT
 from dashboards.app.form.review import Review
-from experiments.runner.planning.path import local_round_trip_s, slowest_path
+from experiments.extras.advice.least_latency import least_p99_ms
 from experiments.storage import protocol_name
 from experiments.suite import RunConfig
 from experiments.suite.scope import affects
@@ -33,35 +31,6 @@ def doubts(result: Review) -> dict[str, str]:
         _CORES: _idle_cores(result),
     }
     return {key: warning for key, warning in found.items() if warning}
-
-
-def least_p99_ms(point: RunConfig) -> float:
-    """Return a lower bound of a point's p99: the round trips and syncs of its farthest clients.
-
-    It has no queues and no transmission times. It is 0 if the path is unknown, as for an external
-    system or a single host.
-    """
-    protocol = PROTOCOLS.built_in().get(point.protocol)
-    if protocol is None or point.replicas == 1:
-        return 0.0
-    table, path, hosts = regions.parse(point.regions), slowest_path(point), range(point.replicas)
-
-    def round_trip_s(one: int, other: int) -> float:
-        return local_round_trip_s(point) + 2e-3 * table.delay_ms(one, other)
-
-    def in_hosts_s(host: int) -> float:
-        to_hosts_s = sorted(round_trip_s(host, peer) for peer in hosts)
-        return path.least_in_hosts_s(point, to_hosts_s[point.group_size // 2])
-
-    # Unless all requests go to the first leader, the bound assumes the best host for each client.
-    has_one_entry = protocol.clients_go_to == "leader" and point.group_count == 1
-    is_entry_known = has_one_entry and point.reads_from == "log" and not point.hosts_down
-    entries = [LEADER] if is_entry_known else hosts[: len(table.names)]
-    in_entries_s = {host: in_hosts_s(host) for host in entries}
-    return 1e3 * max(
-        min(round_trip_s(client, host) + in_entries_s[host] for host in entries)
-        for client in range(min(point.client_actors, len(table.names)))
-    )
 
 
 def _unreachable_limit(limit_ms: float, points: Sequence[RunConfig]) -> str:

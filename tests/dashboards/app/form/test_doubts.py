@@ -1,17 +1,13 @@
 """The form warns of entries that are valid, but cannot give the answer that the user wants."""
 
 from pathlib import Path
-from typing import Any
 
 import pytest
 
-import paxoscope
-from dashboards.app.form.doubts import doubts, least_p99_ms
+from dashboards.app.form.doubts import doubts
 from dashboards.app.form.fields import Entry
 from dashboards.app.form.origins import EXAMPLE
 from dashboards.app.form.review import ready_to_start, review
-from experiments.schema import runs_in
-from experiments.suite.run_config import config_of
 from tests.support.facts import numbers
 
 LIMIT, CORES = "p99_limit_ms", "modelled_cores"
@@ -59,17 +55,3 @@ def test_cores_are_doubted_until_a_cpu_has_a_cost(tmp_path: Path, cores: str) ->
     assert doubts_about(tmp_path, modelled_cores=cores).keys() == {CORES}
     assert doubts_about(tmp_path, modelled_cores=cores, cpu_us_per_message="5") == {}
     assert doubts_about(tmp_path, modelled_cores=cores, profile=["srds12"]) == {}
-
-
-@pytest.mark.system
-@pytest.mark.parametrize(
-    "settings",
-    [{"network_delay_ms": 5.0}, {"regions": "aws-2020"}, {"regions": "aws-2020", "replicas": 5}],
-)
-def test_no_simulation_is_faster_than_the_minimum(tmp_path: Path, settings: dict[str, Any]) -> None:
-    protocols = ["jpaxos", "spaxos", "raft", "mencius", "pigpaxos"]
-    light = {"backend": "simulation", "clients": 5, "warmup_s": 2.0, "duration_s": 3.0}
-    results = paxoscope.run(out=tmp_path, protocol=protocols, **light, **settings)
-    for run in runs_in(results.runs):
-        least_ms = least_p99_ms(config_of(run))
-        assert 0 < least_ms <= 1.01 * run["latency_ms_p99"], run["protocol"]  # Histograms round.
