@@ -94,4 +94,6 @@ def test_two_reference_rates_are_in_the_title_and_are_no_setting() -> None:
     figure = headline.latency(pair_of(before, after).sweep.points)
     assert "50 requests/s (baseline: 20 requests/s)" in figure.layout.title.text
     names = [each.name for each in with_data(figure)]
-    assert all("jitter" in name and "requests/s" not in name for name in names)
+    (note,) = figure.layout.meta["notes"]
+    assert "jitter" in note
+    assert not any("requests/s" in text for text in (note, *names))

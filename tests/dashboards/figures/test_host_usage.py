@@ -140,7 +140,8 @@ def test_a_baseline_shares_the_panel_of_its_sweep() -> None:
     runs = pair_of(sweep(), sweep(modelled_cores=[8])).sweep.runs
     figure = usage_of_hosts(runs, counters_of(runs))
     assert figure.layout.meta["shape"][0] == 1
-    assert ["8 cores" in name for name in figure.layout.yaxis.categoryarray] == [False, True] * 2
+    assert ["baseline" in name for name in figure.layout.yaxis.categoryarray] == [True, False] * 2
+    assert "8 cores" in " ".join(figure.layout.meta["notes"])
 
 
 def test_panels_with_equal_ranges_do_not_warn_of_their_scales() -> None:
