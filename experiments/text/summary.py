@@ -1,7 +1,8 @@
 """The summary of a sweep for a list of sweeps, and the file that caches it.
 
 An answer line needs the whole comparison table, which is too slow for hundreds of folders. So the
-summary is stored beside the results, and holds until they or Paxoscope's version change.
+summary is stored beside the results, and holds until they, Paxoscope's version or the fields of a
+summary change.
 """
 
 import os
@@ -66,7 +67,7 @@ def summarize(sweep: Sweep, stamp: str) -> Summary:
 
 def stamp_of(folder: Path) -> str:
     """Return a text that changes whenever the summary of a folder may change."""
-    parts = [__version__]
+    parts = [__version__, *Summary.__struct_fields__]
     for name in (RUNS_FILE, SUITE_FILE):
         with suppress(OSError):
             status = os.stat(os.path.join(folder, name))

@@ -1,6 +1,7 @@
 """The sweep list: what it shows, and who may edit, delete and restore which folders."""
 
 import errno
+import json
 import shutil
 import time
 from pathlib import Path
@@ -17,6 +18,7 @@ from experiments.storage import progress_file, store, trash
 from experiments.storage.journal import Journal
 from experiments.storage.notes import LENGTHS_MAX, NOTES_FILE, Notes, read_notes
 from experiments.text.headline import headline_of
+from experiments.text.summary import SUMMARY_FILE
 from tests.support.page_content import graphs, texts
 from tests.support.pages.dashboard_server import PUBLIC
 
@@ -42,6 +44,21 @@ def listed(client: FlaskClient) -> dict[str, Any]:
 
 def files(folder: Path) -> dict[Path, bytes]:
     return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
+
+
+@pytest.mark.system
+def test_a_summary_of_release_1_1_is_computed_again_for_its_outline(
+    results: ResultIndex, client: FlaskClient
+) -> None:
+    folder = results.root / "before"
+    statuses = [(folder / name).stat() for name in (store.RUNS_FILE, store.SUITE_FILE)]
+    stamp = " ".join(["1.1.0", *(f"{each.st_mtime_ns}:{each.st_size}" for each in statuses)])
+    (folder / SUMMARY_FILE).write_text(json.dumps({"stamp": stamp, "runs": 4}))
+    assert listed(client)["before"]["is_pending"]
+    (row,) = post(client, "summarize", names=["before"], like="after")["sweeps"]
+    assert (row["distance"], bool(row["likeness"])) == (0, True)
+    (row,) = post(client, "summarize", names=["before"], like="../results/after")["sweeps"]
+    assert not row["likeness"], "only a listed sweep is read"
 
 
 @pytest.mark.system
