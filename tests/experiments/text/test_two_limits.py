@@ -1,10 +1,12 @@
 """Each of two compared sweeps is judged by its own p99 limit, and every output says so."""
 
 from pathlib import Path
+from urllib.parse import urlsplit
 
 import pytest
 
 import paxoscope
+from dashboards.app.form_links import FormQuery
 from dashboards.app.pages import results
 from dashboards.app.result_index import ResultIndex
 from dashboards.export.tables import latex_with_notes
@@ -14,7 +16,7 @@ from experiments.cli import compare
 from experiments.text.differences import NO_DIFFERENCE, pair_text
 from experiments.text.headline import pair_answer
 from tests.support.facts import numbers
-from tests.support.page_content import texts
+from tests.support.page_content import links, texts
 from tests.support.results.sweep_pairs import write_curves
 
 pytestmark = pytest.mark.system
@@ -92,3 +94,15 @@ def test_the_figures_have_each_folders_rates_and_limit(root: Path) -> None:
     assert sorted(y for bar in bars for y in bar.y if y > 0) == [100, 200, 500]
     lines = headline.latency(points).select_traces({"meta": "limit"})
     assert sorted(line.y[0] for line in lines) == [13, 30]
+
+
+@pytest.mark.parametrize("name", ["tight", "peaks"])
+def test_the_fix_opens_the_form_with_the_baseline_and_the_other_limit(
+    root: Path, name: str
+) -> None:
+    index = ResultIndex(root)
+    index.background.accepts_suites = True
+    found = links(results.layout(index, f"folder={name}&baseline=loose"))
+    (address,) = (each for targets in found.values() for each in targets if "p99_limit" in each)
+    origin = FormQuery.parse(urlsplit(address).query).origin(index)
+    assert (origin.name, origin.suite.p99_limit_ms) == ("loose", LIMITS_MS[name])
