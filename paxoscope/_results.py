@@ -18,6 +18,7 @@ from dashboards.report import html
 from dashboards.report.first_screen import ROWS_MAX
 from dashboards.summary import Findings, findings_of
 from experiments.analysis.comparison_table.frame import as_frame
+from experiments.analysis.curves.operating_point import OperatingPoint
 from experiments.analysis.estimates.estimate import ENDS
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.last_suite import with_last_suite
@@ -103,7 +104,15 @@ class Results:
         """The main finding: its `sentence`, its `reason`, its `conditions`, and further `facts`."""
         return findings_of(self._sweep)
 
-    def table(self, subject: str = "", measure: str = "", *, by_load: bool = False) -> pd.DataFrame:
+    def table(
+        self,
+        subject: str = "",
+        measure: str = "",
+        *,
+        by_load: bool = False,
+        p99_limit_ms: float | None = None,
+        rate_rps: float | None = None,
+    ) -> pd.DataFrame:
         """Return the comparison table, which the dashboard, the report and the terminal show.
 
         It has a row for each protocol and combination of settings. Unless the load is the subject,
@@ -122,17 +131,21 @@ class Results:
         - Each measure, such as `throughput_rps`. With a `p99_limit_ms`, that is the highest offered
           rate within the limit, or nan, and `peak_rps` has the peak.
         - For each measure and ratio, its interval in `_low` and `_high`, and all its `_marks`.
+          "~" marks a value that is interpolated between measured rates.
         - `warnings`: the names of the warnings that affect a value in the row, and `repeats`.
         - `overloaded`: whether the offered load exceeded capacity. If so, the point has no latency.
         - `p99_interval_low_ms` and `p99_interval_high_ms`: a single run's 95% interval for the p99.
           `p99_interval_share` gives the p99's precision as one relative half-width.
 
-        Raise `InputError` if no run is valid, or if the subject or measure does not apply.
+        Raise `InputError` if no run is valid, or if an argument does not apply.
 
         Args:
             subject: A setting that was varied. By default, the suite's subject or the first.
             measure: The main measure, such as "latency_ms_p99". The default depends on the sweep.
             by_load: Whether each load gets its own row.
+            p99_limit_ms: With `load = "auto"`, compare the highest rates within this limit instead
+                of the suite's. 0 compares the peaks.
+            rate_rps: With `load = "auto"`, compare the latencies at this request rate.
 
         Example:
             >>> results = paxoscope.run("demo", backend="simulation", case="100 Mbit/s hosts",
@@ -140,7 +153,8 @@ class Results:
             >>> results.table()[["protocol", "vs_protocol_direction"]].values.tolist()
             [['jpaxos', ''], ['spaxos', 'better']]
         """
-        return as_frame(self._sweep.table(subject, measure), by_load=by_load)
+        sweep = self._sweep.at(OperatingPoint.given(p99_limit_ms, rate_rps))
+        return as_frame(sweep.table(subject, measure), by_load=by_load)
 
     def with_baseline(self, baseline: "Results") -> "Results":
         """Return these results and a baseline as one sweep, which also varies the `folder`.
@@ -193,6 +207,8 @@ class Results:
         - `where` filters settings to one or more values: `{"replicas": [3, 5]}`.
         - `percentile` selects the latency percentile, such as "p50".
         - `log_x` and `log_y` make an axis logarithmic, or linear.
+        - `p99_limit_ms` or `rate_rps` chooses the operating point, as for `table`. The latency
+          breakdown and the load per host then show the nearest measured runs.
 
         The figure reference lists further options. Raise `InputError` if the figure or an option
         does not apply to these runs.

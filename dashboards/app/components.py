@@ -18,7 +18,7 @@ from dashboards.app import export, form_links, prefix
 from dashboards.figures.failures import Failure
 from dashboards.figures.style import theme
 from dashboards.report.html import PLOTLY_CONFIG
-from experiments.analysis import Cell, Question, group_by_rule
+from experiments.analysis import Cell, OperatingPoint, Question, group_by_rule
 from experiments.analysis.warnings.rules import RULES
 from experiments.schema import MEASURES
 from experiments.text.numbers import cell_text, interval_text
@@ -143,21 +143,34 @@ def report_link(name: str, class_name: str = "link", baseline: str = "") -> Any:
     return prefix.link("Report", report_address(name, baseline), refresh=True, className=class_name)
 
 
-def report_address(name: str, baseline: str = "") -> str:
+def report_address(name: str, baseline: str = "", chosen: OperatingPoint | None = None) -> str:
     """Return the path of a folder's report, which also covers a `baseline` if there is one."""
-    query = f"?{urlencode({'baseline': baseline})}" if baseline else ""
+    choices = ({"baseline": baseline} if baseline else {}) | (chosen.options if chosen else {})
+    query = f"?{urlencode(choices)}" if choices else ""
     # The root has the name ".", which browsers remove from the end of an address.
     return f"/report/{'' if name == '.' else quote(name)}{query}"
 
 
 def table_address(
-    name: str, ending: str, question: Question, percentile: str, baseline: str
+    name: str,
+    ending: str,
+    question: Question,
+    percentile: str,
+    baseline: str,
+    *,
+    chosen: OperatingPoint | None = None,
 ) -> str:
     """Return the path of the comparison table of a folder, as "csv" or as "tex"."""
     choices = {"folder": name, "subject": question.subject, "measure": question.measure}
     if baseline:
         choices["baseline"] = baseline
-    return f"/table.{ending}?{urlencode(choices | {'percentile': percentile})}"
+    shown = {"percentile": percentile, **(chosen.options if chosen else {})}
+    return f"/table.{ending}?{urlencode(choices | shown)}"
+
+
+def link_control_id(parameter: Any, shown: Any) -> dict[str, Any]:
+    """Return the id of a control that sets a link parameter, and now has the value `shown`."""
+    return {"parameter": parameter, "shown": shown}
 
 
 def note(text: Any, **props: Any) -> Any:

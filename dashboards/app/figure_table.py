@@ -17,8 +17,9 @@ def figure_to_table(figure: Json) -> pd.DataFrame:
 
     Columns: each setting whose value the figure prints; `panel` if there are several; `trace`,
     the name in the legend; one for each axis, named by its title; `<title>, low` and
-    `<title>, high` if there are error bars. Entries of the legend and numbers written on bars are
-    left out. A figure whose coordinates mean nothing records its own `table`.
+    `<title>, high` if there are error bars; `marks` if a value is interpolated. Entries of the
+    legend and numbers written on bars are left out.
+    A figure whose coordinates mean nothing records its own `table`.
     """
     if rows := _facts(figure["layout"]).get("table"):
         return pd.DataFrame(rows)
@@ -71,7 +72,8 @@ def _trace_points(trace: Json, layout: Json) -> pd.DataFrame:
         )
     x_columns = _axis_columns(trace, "x", x_title, x)
     y_columns = _axis_columns(trace, "y", y_title, y)
-    table = pd.DataFrame(x_columns | y_columns)
+    marks = {"marks": trace["meta"]} if isinstance(trace.get("meta"), list | tuple) else {}
+    table = pd.DataFrame(x_columns | y_columns | marks)
     return table.dropna(subset=[x_title, y_title], how="all")
 
 

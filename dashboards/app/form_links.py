@@ -105,13 +105,13 @@ def connect(app: Dash, results: ResultIndex) -> None:
     app.server.extensions[_RESULTS] = results
 
 
-def change_button(results: ResultIndex, folder: str) -> list[Any]:
+def change_button(results: ResultIndex, folder: str, change: Change | None = None) -> list[Any]:
     """Return a list with the button "Edit and rerun", if a folder's sweep can be changed."""
     if not _can_change(results, folder):
         return []
     # The keyboard stops only at the link.
     button = dmc.Button("Edit and rerun", tabIndex=-1)
-    return [prefix.link(button, FormQuery(folder=folder).address)]
+    return [prefix.link(button, _query(folder, change or {}).address)]
 
 
 def change_address(results: ResultIndex, folder: str, change: Change) -> str:

@@ -14,11 +14,14 @@ from flask import Response, request, send_file
 
 from dashboards import folder_report
 from dashboards.app.figure_table import to_csv
+from dashboards.app.pages.operating_control import chosen_in
 from dashboards.app.result_index import ResultIndex
 from dashboards.export.tables import latex_with_notes
 from dashboards.report import suite_report
+from experiments.analysis import Sweep
 from experiments.analysis.comparison_table.frame import as_frame
 from experiments.errors import ExportFailed, InputError, exporting
+from experiments.storage import read_runs
 
 
 def connect(app: Dash, results: ResultIndex) -> None:
@@ -37,15 +40,19 @@ def connect(app: Dash, results: ResultIndex) -> None:
 
 
 def _report(results: ResultIndex, name: str) -> str:
+    chosen = chosen_in(request.args)
     if baseline := request.args.get("baseline"):
-        return suite_report.render_pair(results.pair(name, baseline))
+        return suite_report.render_pair(results.pair(name, baseline), chosen)
+    if chosen:
+        folder = results.path(name)
+        return suite_report.render_folder(folder, Sweep(read_runs(folder), folder).at(chosen))
     is_reproduction = name in results.reproductions()
     folder = results.reproduction(name) if is_reproduction else results.path(name)
     return folder_report.render(folder)
 
 
 def _table(results: ResultIndex, name: str, ending: str) -> str:
-    sweep = results.sweep(name, request.args.get("baseline", ""))
+    sweep = results.sweep(name, request.args.get("baseline", "")).at(chosen_in(request.args))
     table = sweep.table(request.args.get("subject", ""), request.args.get("measure", ""))
     if ending == "csv":
         return to_csv(as_frame(table))

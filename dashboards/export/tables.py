@@ -16,6 +16,7 @@ import pandas as pd
 from experiments.analysis import (
     AT_LEAST,
     AT_MOST,
+    INTERPOLATED,
     LOADS,
     TIE,
     WARNED,
@@ -66,11 +67,11 @@ from experiments.text import (
 _LEFT_OUT = ("cpu_us_per_request", "read_ms_p99", "write_ms_p99")
 """Measures for which a paper has no room."""
 
-_RELATIONS = {AT_LEAST: r"\geq ", AT_MOST: r"\leq ", TIE: r"\approx "}
+_RELATIONS = {AT_LEAST: r"\geq ", AT_MOST: r"\leq ", TIE: r"\approx ", INTERPOLATED: r"\sim "}
 """The marks that stand before a number, as siunitx takes them."""
 
 _IN_SIUNITX = str.maketrans({**_RELATIONS, MISSING_VALUE: "{--}"})
-_IN_REMARKS = str.maketrans({"\N{EN DASH}": "--", WARNED: r"\dag{}"})
+_IN_REMARKS = str.maketrans({"\N{EN DASH}": "--", WARNED: r"\dag{}", INTERPOLATED: r"$\sim$"})
 
 
 class Marked(NamedTuple):
@@ -88,7 +89,8 @@ class Marked(NamedTuple):
         if number is None or not number.has_number:
             return None
         times = safely_rounded(number.times.value, number.times.bound)
-        return cls(Estimate.single(times), column.mark(number))
+        estimate = Estimate.single(times)._replace(is_interpolated=number.times.is_interpolated)
+        return cls(estimate, column.mark(number))
 
 
 def latex_with_notes(sweep: Sweep, table: ComparisonTable, percentile: str = "") -> str:
@@ -281,13 +283,19 @@ def _is_missing(cell: object) -> bool:
 
 def _format_cell(cell: object) -> str:
     if isinstance(cell, Marked):
-        relation = "".join(mark for mark in cell.marks if mark in _RELATIONS)
-        return relation + format_significant(cell.estimate.value).replace(",", "")
+        return _relation(cell) + format_significant(cell.estimate.value).replace(",", "")
     return f"{cell:.10g}" if isinstance(cell, float) else str(cell)
+
+
+def _relation(cell: Marked) -> str:
+    """Return the sign before a number. siunitx takes one, so a tilde may have to follow instead."""
+    return "".join(mark for mark in cell.marks if mark in _RELATIONS) or cell.estimate.tilde
 
 
 def _remarks(cell: Marked) -> str:
     marks = "".join(mark for mark in cell.marks if mark not in _RELATIONS)
+    if _relation(cell) != cell.estimate.tilde:
+        marks = cell.estimate.tilde + marks
     return f"{marks} {ends_text(cell.estimate).replace(',', '')}".strip()
 
 

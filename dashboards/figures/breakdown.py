@@ -29,7 +29,7 @@ from dashboards.figures.drawing.horizontal_bars import (
 from dashboards.figures.drawing.layout import AUTOMATIC, Layout, Panel, View, place_settings
 from dashboards.figures.serving_hosts import Split, host_groups, needed_split
 from dashboards.figures.style import theme
-from experiments.analysis import LOADS, is_at_reference_rate, usual_load
+from experiments.analysis import LOADS, is_at_reference_rate, nearest_runs, usual_load
 from experiments.errors import InputError
 from experiments.schema import (
     ALL,
@@ -183,12 +183,18 @@ def _place_search(runs: pd.DataFrame, view: View) -> Layout:
 
 
 def _place_rates(runs: pd.DataFrame, view: View) -> Layout:
-    """Put the reference rate beside each protocol's highest steady rate, if that differs."""
+    """Put the reference rate beside each protocol's highest steady rate, if that differs.
+
+    At a chosen operating point, the nearest measured rate takes the place of the highest.
+    """
     rates, is_reference = runs[_RATE], is_at_reference_rate(runs)
     designs = design_numbers(runs)
     is_overloaded = runs["overloaded"].groupby([designs, rates]).transform("max") > 0
     highest_rps = rates.mask(is_overloaded & ~is_reference).groupby(designs).transform("max")
     is_highest = (runs["peak_role"] == RATE) & (rates == highest_rps)
+    name = "highest steady rate"
+    if (nearest := nearest_runs(runs)) is not None:
+        is_highest, name = runs["run_id"].isin(nearest["run_id"]), "nearest measured rate"
     if is_reference.equals(is_highest):
         return place_settings(runs[is_reference], view, x="", pooled=[_RATE])
     reference, highest = (
@@ -199,7 +205,7 @@ def _place_rates(runs: pd.DataFrame, view: View) -> Layout:
         return reference
     rate, *others = set(rates[is_reference])
     label = "reference rate" if others else setting_phrase(_RATE, rate)
-    return _side_by_side(_RATE, {label: reference, "highest steady rate": highest})
+    return _side_by_side(_RATE, {label: reference, name: highest})
 
 
 def _side_by_side(load: str, layouts: Mapping[str, Layout]) -> Layout:

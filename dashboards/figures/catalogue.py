@@ -327,6 +327,7 @@ _ENTRIES = (
     # The first screen of a folder chooses among these, so `applies_to` is always False.
     _headline_entry(headline.throughput, _of_throughput),
     _headline_entry(headline.latency, lambda sweep: [sweep.points_by_region]),
+    _headline_entry(headline.latency_at_rate, lambda sweep: [sweep.points], "measure"),
     _headline_entry(headline.longest_wait, lambda sweep: [sweep.points]),
     _headline_entry(headline.request_cost, lambda sweep: [sweep.points], "measure"),
     _sweep_figure(gain_map, lambda sweep: [sweep.points], options=("subject",)),

@@ -24,7 +24,9 @@ from experiments.analysis import (
     LOADS,
     PROTOCOL,
     REGION,
+    OperatingPoint,
     Question,
+    as_read,
     p99_limit_ms,
     with_roles,
 )
@@ -34,6 +36,7 @@ from experiments.schema import (
     FOLDER,
     MEASURES,
     MEDIAN,
+    P99,
     THROUGHPUT,
     as_asked,
     at_rates,
@@ -45,10 +48,13 @@ from experiments.schema import (
     with_variants,
 )
 from experiments.suite import MAIN_MEASURES, PERCENTILE_COLUMNS, one_of
-from experiments.text import both_limits_phrase, limit_phrase, load_phrase
+from experiments.text import both_limits_phrase, limit_phrase, load_phrase, measure_heading
 
 COSTS = [key for key in MAIN_MEASURES if key not in (THROUGHPUT, DOWNTIME, *LATENCIES.values())]
 """The main measures that `request_cost` plots: CPU time, network cost and the phases."""
+
+LATENCY_MEASURES = list(LATENCIES.values())
+"""The main measures that `latency_at_rate` plots."""
 
 _SHADES_MAX = 4
 """With one protocol, a setting with more values gets panels instead of shades."""
@@ -77,7 +83,7 @@ def throughput(
     points = with_roles(points, question)
     if not _shows_rows(points, question, view):
         return _draw(throughput.title, place(points, question, view), question, THROUGHPUT)
-    layout = _place_rows(points[points[IS_HIGHEST]], question, view)
+    layout = _place_rows(as_read(points[points[IS_HIGHEST]]), question, view)
     if both_limits := both_limits_phrase(points):
         return _draw(throughput.title, replace(layout, tuning=both_limits), question, THROUGHPUT)
     limit_ms = p99_limit_ms(points)
@@ -101,7 +107,25 @@ def latency(points: pd.DataFrame, view: View = AUTOMATIC, subject: str = "") -> 
     layout = _place_at_equal_load(with_roles(points, question), question, view)
     x = ThroughputAxis(layout) if is_against_throughput(layout) else None
     title = _with_load(latency.title, layout)
+    if x and p99_limit_ms(points) and offered[percentile] == P99:  # The limit is about the p99.
+        return measure_panels(title, layout, question.subject, P99, {"median": MEDIAN}, against=x)
     return measure_panels(title, layout, question.subject, MEDIAN, further, against=x)
+
+
+@theme.plot(
+    "Latency at one rate",
+    "Each protocol's latency at the same request rate. Lower is better.",
+)
+def latency_at_rate(
+    points: pd.DataFrame, view: View = AUTOMATIC, subject: str = "", measure: str = ""
+) -> go.Figure:
+    """Plot a latency `measure` at the chosen rate, or else at the reference rate."""
+    measure = measure or PERCENTILE_COLUMNS[named_by_suite(points).percentile]
+    if measure not in LATENCY_MEASURES:
+        raise InputError(f"measure {measure!r}: {one_of(measure, LATENCY_MEASURES)}")
+    question = Question.of(points, subject)
+    layout = _place_references(with_roles(points, question), question, view)
+    return _draw(_with_load(measure_heading(measure), layout), layout, question, measure)
 
 
 @theme.plot(
@@ -134,7 +158,8 @@ def request_cost(
     points = with_roles(points, question)
     title = MEASURES[measure].label
     if MEASURES[measure].needs_equal_load(has_rates=has_rates(points)):
-        layout = _place_at_equal_load(points, question, view)
+        is_at_rate = OperatingPoint.of(points).rate_rps
+        layout = (_place_references if is_at_rate else _place_at_equal_load)(points, question, view)
         title = _with_load(title, layout)
     elif _shows_rows(points, question, view):
         layout = _place_rows(points[points[IS_HIGHEST]], question, view)
@@ -207,7 +232,13 @@ def _place_rows(points: pd.DataFrame, question: Question, view: View) -> Layout:
 def _place_at_equal_load(points: pd.DataFrame, question: Question, view: View) -> Layout:
     if has_whole_curves(points, question) or not _shows_rows(points, question, view):
         return place(at_rates(points) if has_rates(points) else points, question, view)
+    return _place_references(points, question, view)
+
+
+def _place_references(points: pd.DataFrame, question: Question, view: View) -> Layout:
     references = points[points[IS_REFERENCE]]
+    if OperatingPoint.of(points).rate_rps:
+        references = as_read(references)
     layout = _place_rows(references, question, view)
     if references["clients"].nunique() == 1 or has_rates(points):
         return layout
@@ -252,7 +283,8 @@ def place(points: pd.DataFrame, question: Question, view: View = AUTOMATIC) -> L
 
 def _are_within_limit(points: pd.DataFrame) -> bool:
     are_highest = IS_HIGHEST in points and points[IS_HIGHEST].all()
-    return bool(are_highest and named_by_suite(points).p99_limit_ms and points["tuned"].all())
+    has_limit = (OperatingPoint.chosen_for(points) or named_by_suite(points)).p99_limit_ms
+    return bool(are_highest and has_limit and points["tuned"].all())
 
 
 def _most_loads(asked: pd.DataFrame, question: Question) -> int:

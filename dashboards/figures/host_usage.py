@@ -21,6 +21,7 @@ from dashboards.figures.drawing.highest_load import (
     has_points,
     load_notes,
     place_at_highest_load,
+    place_at_own_rates,
     with_drawn_runs,
 )
 from dashboards.figures.drawing.horizontal_bars import (
@@ -41,6 +42,7 @@ from experiments.analysis import (
     lead_shares_by_run,
     limits_of,
     medians,
+    nearest_runs,
 )
 from experiments.errors import InputError
 from experiments.schema import THROUGHPUT, Point, cell, points_in, runs_in
@@ -88,10 +90,16 @@ _ROOM_FOR_RANGES = 1.1
 def usage_of_hosts(
     runs: pd.DataFrame, counters: pd.DataFrame, view: View = AUTOMATIC, scale: str = UTILIZATION
 ) -> go.Figure:
-    """Plot each host at the highest load. `scale` is "utilization", "per_request" or "absolute"."""
+    """Plot each host at the highest load, or in the run nearest to a chosen operating point.
+
+    `scale` is "utilization", "per_request" or "absolute".
+    """
     if scale not in _SCALES:
         raise InputError(f"scale {scale!r}: {one_of(scale, _SCALES)}")
-    layout = place_at_highest_load(runs, view)
+    if (nearest := nearest_runs(runs)) is None:
+        layout = place_at_highest_load(runs, view)
+    else:
+        layout = place_at_own_rates(nearest, view)
     runs = runs[runs["run_id"].isin(layout.points["run_id"])]
     counters = counters[counters["run_id"].isin(runs["run_id"])]
     used = _usage_by_role(runs, counters, scale)

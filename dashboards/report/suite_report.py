@@ -20,7 +20,14 @@ from dashboards.report import cards, first_screen, html
 from dashboards.report.cards import Card
 from dashboards.report.first_screen import FigureSlot
 from dashboards.report.run_table import constant_settings, environment, peak_table, run_table
-from experiments.analysis import Sweep, SweepPair, group_by_rule, place_in_regions
+from experiments.analysis import (
+    OperatingPoint,
+    Sweep,
+    SweepPair,
+    group_by_rule,
+    place_in_regions,
+    with_choice,
+)
 from experiments.errors import exporting
 from experiments.schema import is_valid
 from experiments.storage import (
@@ -100,7 +107,7 @@ def render_part(sweep: Sweep, suite_file: str) -> str:
     return html.render("suite.html", **sweep_page(sweep) | {"commands": [command]})
 
 
-def render_pair(pair: SweepPair) -> str:
+def render_pair(pair: SweepPair, chosen: OperatingPoint | None = None) -> str:
     """Return the report of a sweep and its baseline. Raises InputError if no points match."""
     commands = [
         rerun_command(sweep.runs, ["run", f"{name}/{SUITE_FILE}", "--out", f"again/{name}"])
@@ -109,7 +116,7 @@ def render_pair(pair: SweepPair) -> str:
     baseline_title, title = pair.titles.values()
     baseline_folder = pair.baseline.sweep.folder
     assert baseline_folder is not None
-    values = sweep_page(pair.sweep) | {
+    values = sweep_page(pair.sweep.at(chosen)) | {
         "commands": commands,
         "title": f"Paxoscope: {title} vs. {baseline_title}",
         "compared": {"title": baseline_title, "note": read_notes(baseline_folder).note},
@@ -151,10 +158,15 @@ def page(sweep: Sweep, screen: Mapping[str, Any]) -> dict[str, Any]:
         warnings=[each for each in summaries if each.rule.severity != "error"],
         peaks=None,
         runs=run_table(runs, sweep.shown(warnings)),
-        methods=methods_paragraph(runs, PLAIN, folder) if is_valid(runs).any() else "",
+        methods=_methods(runs, folder),
         settings=constant_settings(runs),
         environment=environment(runs),
     )
+
+
+def _methods(runs: pd.DataFrame, folder: Path) -> str:
+    """Return how the runs were made, which no reader's operating point changes."""
+    return methods_paragraph(with_choice(runs, None), PLAIN, folder) if is_valid(runs).any() else ""
 
 
 def _of_sweep(sweep: Sweep) -> dict[str, Any]:

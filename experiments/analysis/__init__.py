@@ -20,6 +20,9 @@ if TYPE_CHECKING:
         IS_HIGHEST,
         IS_REFERENCE,
         PEAK,
+        READING,
+        as_read,
+        nearest_runs,
         with_roles,
     )
     from experiments.analysis.comparison_table.question import Question
@@ -32,9 +35,19 @@ if TYPE_CHECKING:
         is_latency,
         load_of,
     )
-    from experiments.analysis.curves.operating_point import p99_limit_ms
+    from experiments.analysis.curves.operating_point import (
+        OperatingPoint,
+        p99_limit_ms,
+        with_choice,
+    )
     from experiments.analysis.estimates.cell import WARNED, WARNINGS, Cell
-    from experiments.analysis.estimates.estimate import AT_LEAST, AT_MOST, ENDS, Estimate
+    from experiments.analysis.estimates.estimate import (
+        AT_LEAST,
+        AT_MOST,
+        ENDS,
+        INTERPOLATED,
+        Estimate,
+    )
     from experiments.analysis.estimates.points import aggregate_repeats, medians
     from experiments.analysis.estimates.ratio import (
         INCONCLUSIVE,

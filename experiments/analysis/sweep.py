@@ -12,6 +12,7 @@ import pandas as pd
 from experiments.analysis.comparison_table.question import Question
 from experiments.analysis.comparison_table.table import REGION, ComparisonTable
 from experiments.analysis.curves.curve import is_sustained
+from experiments.analysis.curves.operating_point import OperatingPoint, with_choice
 from experiments.analysis.estimates.cell import WARNINGS
 from experiments.analysis.estimates.estimate import THROUGHPUT_COLUMNS, is_at_most
 from experiments.analysis.estimates.points import aggregate_repeats
@@ -24,7 +25,7 @@ from experiments.errors import InputError
 from experiments.metrics.window_latency import PERCENTILES
 from experiments.schema import suite_order
 from experiments.schema.measures import MEASURES, P99, THROUGHPUT
-from experiments.schema.peak_roles import BEST, as_asked, at_rates, clients_first
+from experiments.schema.peak_roles import BEST, as_asked, at_rates, clients_first, has_rates
 from experiments.schema.points import POINT, varying, varying_settings
 from experiments.schema.rows import points_in
 from experiments.schema.validity import is_valid
@@ -56,6 +57,17 @@ class Sweep:
         self._all_points = points
         self._all_warnings = warnings
         self._tables: dict[tuple[str, str], ComparisonTable] = {}
+
+    def at(self, chosen: OperatingPoint | None) -> "Sweep":
+        """Return the sweep at a reader's operating point. Raise InputError if it has no curves."""
+        if chosen is None:
+            return self
+        if self.points.empty or not has_rates(self.points):
+            (name,) = chosen.options
+            advice = 'needs the request rates of a sweep with load = "auto"'
+            raise InputError(f"{self.folder or 'runs'}: {name} {advice}")
+        points = None if self._all_points is None else with_choice(self._all_points, chosen)
+        return Sweep(with_choice(self.all_runs, chosen), self.folder, points, self.all_warnings)
 
     @cached_property
     def p99_ms_max(self) -> float:
@@ -137,8 +149,11 @@ class Sweep:
 
     @cached_property
     def points_by_region(self) -> pd.DataFrame:
-        """The `points`, split by `REGION` if there are clients in several."""
-        regions = self.regions
+        """The `points`, split by `REGION` if there are clients in several.
+
+        A reader's operating point is about the curve of all regions together.
+        """
+        regions = None if OperatingPoint.chosen_for(self.points) else self.regions
         if regions is None or regions[REGION].nunique() < 2:
             return self.points
         points = with_variants(self.points)

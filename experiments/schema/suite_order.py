@@ -21,6 +21,9 @@ _NAMED = "suite_names"
 _TITLES = "sweep_titles"
 _LIMITS = "sweep_limits_ms"
 
+CHOSEN_POINT = "operating_point"
+"""The attribute with the operating point that a reader has chosen, if any."""
+
 SortKey = Callable[[Any], tuple[Any, ...]]
 
 
@@ -120,9 +123,10 @@ def remember_limits(table: pd.DataFrame, limits_ms: Mapping[str, float]) -> None
 def differing_limits_ms(table: pd.DataFrame) -> dict[str, float]:
     """Return the p99 limit of each value of `FOLDER`, the baseline first. 0 stands for none.
 
-    The result is empty unless the table compares two sweeps with different limits.
+    The result is empty unless the table compares two sweeps with different limits, and no reader
+    has chosen one operating point for both.
     """
-    return dict(table.attrs.get(_LIMITS, ()))
+    return {} if CHOSEN_POINT in table.attrs else dict(table.attrs.get(_LIMITS, ()))
 
 
 def baseline_name(table: pd.DataFrame) -> str:

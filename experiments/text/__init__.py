@@ -66,6 +66,7 @@ if TYPE_CHECKING:
         format_ends,
         marked_heading,
         measure_heading,
+        measure_name,
         measure_text,
         measure_with_unit,
         number_text,

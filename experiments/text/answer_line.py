@@ -213,9 +213,9 @@ class _Writer:
         """Return both values of a ratio and any wide interval, unless the ratio says enough.
 
         It does not if it is inconclusive, or if the question is what each protocol gets within a
-        limit.
+        limit or at a rate.
         """
-        is_asked = self._table.p99_limit_ms and not self._table.keys
+        is_asked = not (self._table.operating_point.is_peak or self._table.keys)
         if not (is_asked or ratio.verdict is Verdict.INCONCLUSIVE):
             return []
         ends = format_ends(ratio.times.low, ratio.times.high, times_text, "\N{EN DASH}")

@@ -12,7 +12,7 @@ from typing import NamedTuple, assert_never
 
 from actors.notation.formatting import counted, joined, listed
 from experiments.analysis.comparison_table.marks import (
-    BY_SERIOUSNESS,
+    ALL_MARKS,
     UNANSWERED,
     Basis,
     ColumnMarks,
@@ -156,7 +156,7 @@ def marked_caveats(
     baseline = suite_order.baseline_name(table.points)
     on_headings = {reason for column in columns for reason in column.shared}
     caveats = []
-    for reason in sorted(marked, key=lambda each: BY_SERIOUSNESS.index(each.mark)):
+    for reason in sorted(marked, key=lambda each: ALL_MARKS.index(each.mark)):
         scope = Scope.COLUMN if reason in on_headings else Scope.CELL
         if isinstance(reason.cause, str):
             is_ambiguous = len(names) > 1 and scope is Scope.CELL  # All warnings share one mark.
@@ -238,11 +238,21 @@ def _of_basis(
             caveat = Caveat("inconclusive", "The difference may be noise.", fix, ["few-repeats"])
         case Basis.BUSY:
             caveat = _of_busy_prices(table)
+        case Basis.INTERPOLATION:
+            caveat = _of_interpolation(table)
         case Basis.TIE:
             caveat = Caveat("tie", f"The difference is below {TIE_SHARE:.0%}.")
         case _:
             assert_never(basis)
     return caveat
+
+
+def _of_interpolation(table: ComparisonTable) -> Caveat:
+    limit_ms, rate_rps = table.operating_point
+    fix = Fix("Measure this limit", {"p99_limit_ms": f"{limit_ms:g}"})
+    if rate_rps:
+        fix = Fix("Measure this rate", {"arrival_rate_rps": f"{rate_rps:g}"})
+    return Caveat("interpolated", "A preview between measured rates, with its 95% interval.", fix)
 
 
 def _of_busy_prices(table: ComparisonTable) -> Caveat:

@@ -5,8 +5,9 @@ from collections.abc import Iterator, Sequence
 from actors.notation.formatting import counted, format_three_digits, listed
 from experiments.analysis.comparison_table.answer_form import Answer, Speedup, tied_rivals
 from experiments.analysis.comparison_table.table import ComparisonTable, Row
+from experiments.analysis.curves.curve import is_sustained
 from experiments.analysis.curves.median_lead import MedianLead
-from experiments.schema.measures import MEDIAN, THROUGHPUT
+from experiments.schema.measures import MEASURES, MEDIAN, THROUGHPUT
 from experiments.schema.suite_order import named_by_suite
 from experiments.text.names import Names
 from experiments.text.numbers import cell_text, measure_name
@@ -18,9 +19,13 @@ def limit_phrase(limit_ms: float) -> str:
 
 
 def curve_sentences(table: ComparisonTable, answer: Answer | None) -> Iterator[str]:
-    """Yield who misses the latency limit, where the medians cross, and who else ties."""
+    """Yield who has no reading at the operating point, who has the lower median, and who ties."""
     for limit_ms in sorted({row.p99_limit_ms for row in table.rows}):
         yield from _missed_limit(table, limit_ms)
+    if not (table.keys or table.operating_point.is_peak):
+        if answer is None and not any(row.misses_limit for row in table.rows):
+            yield from _readings(table)
+        yield from _without_reading(table)
     if not table.has_rates:
         return
     if answer and isinstance(answer.form, Speedup):
@@ -54,18 +59,23 @@ def _where_lower(lead: MedianLead, *, covers_winner: bool) -> str:
     if lead.crossover_rps:
         start = "about" if len(lead.crossover_rps) == 1 else "a crossover between"
         return f"above {start} {_rates(lead.crossover_rps)}"
-    shared_rps = lead.shared_rps
+    shared_rps, clear_rps = lead.shared_rps, lead.clear_rps
+    is_clear = clear_rps == lead.lower_rps
     if lead.lower_rps != shared_rps:
         where = _among(lead.lower_rps, shared_rps)
+    elif covers_winner and len(shared_rps) > 2:
+        where = "at every rate that it sustains"
+    elif not is_clear:
+        where = "at all shared rates"
     elif len(shared_rps) == 2:
         where = f"at both shared rates ({_rates(shared_rps)})"
-    elif covers_winner:
-        where = "at every rate that it sustains"
     else:
         where = f"at all shared rates ({_span(shared_rps)})"
-    if lead.clear_rps == lead.lower_rps:
+    if is_clear:
         return where
-    return f"{where}, clearly so {_among(lead.clear_rps, shared_rps)}"
+    if len(clear_rps) > 1 and clear_rps == shared_rps[-len(clear_rps) :]:
+        return f"{where}, clearly so from {_rates(clear_rps[:1])}"
+    return f"{where}, clearly so {_among(clear_rps, shared_rps)}"
 
 
 def _among(rates_rps: Sequence[float], shared_rps: Sequence[float]) -> str:
@@ -85,6 +95,40 @@ def _rates(rates_rps: Sequence[float]) -> str:
 
 def _rate(rate_rps: float) -> str:
     return format_three_digits(rate_rps).removesuffix(".00").removesuffix(".0")
+
+
+def _readings(table: ComparisonTable) -> Iterator[str]:
+    """Yield each row's value at the operating point, for a table whose ratios give no answer."""
+    (limit_ms, rate_rps), measure = table.operating_point, table.question.measure
+    if table.needs_equal_load(measure) != bool(rate_rps):  # The measure is read elsewhere.
+        return
+    where = f"{rate_rps:,g} requests/s" if rate_rps else limit_phrase(limit_ms)
+    verb = "reaches" if measure == THROUGHPUT else f"has a {measure_name(measure)} of"
+    values = [
+        f"{Names(table).contender(row.contender)} {verb} {cell_text(cell)} {MEASURES[measure].unit}"
+        for row in table.rows
+        if (cell := row.cell(measure)).has_number and is_sustained(cell.point)
+    ]
+    if values:
+        yield f"At {where}, {listed(values)}."
+
+
+def _without_reading(table: ComparisonTable) -> Iterator[str]:
+    """Yield why some curves have no latency at a chosen rate."""
+    rate_rps = table.operating_point.rate_rps
+    for row in table.rows if rate_rps else ():
+        if row.reference is None:
+            continue
+        name, rate = Names(table).contender(row.contender), f"{rate_rps:,g} requests/s"
+        median, peak = row.cell(MEDIAN), row.peak.estimate
+        is_measured = any(point is row.reference for point in row.curve.points)
+        if median.estimate.is_overloaded and peak.bound == "exact" and rate_rps > peak.value:
+            yield f"{name} cannot sustain {rate}: its peak is {_rate(peak.value)}."
+        elif median.estimate.is_overloaded or (is_measured and not is_sustained(row.reference)):
+            yield f"{name} did not sustain {rate}."
+        elif not median.has_number:
+            nearest = _rate(row.curve.nearest(rate_rps)["arrival_rate_rps"])
+            yield f"{name} was not measured at {rate}: its nearest rate is {nearest}."
 
 
 def _missed_limit(table: ComparisonTable, limit_ms: float) -> Iterator[str]:

@@ -179,7 +179,8 @@ def marked_heading(heading: str, marks: str) -> str:
 
 def number_text(estimate: Estimate, mark: str | None = None) -> str:
     """Return a median as all pages show it, such as "6,140". The default mark is its bound."""
-    return marked(format_three_digits(estimate.value), estimate.mark if mark is None else mark)
+    number = estimate.tilde + format_three_digits(estimate.value)
+    return marked(number, estimate.mark if mark is None else mark)
 
 
 def cell_text(cell: Cell, mark: str | None = None) -> str:
@@ -204,7 +205,7 @@ def ratio_text(ratio: Ratio | None, mark: str | None = None) -> str:
         return ""
     if not ratio.has_number:
         return MISSING_VALUE
-    number = times_text(ratio.times.value, ratio.times.bound) + TIMES
+    number = ratio.times.tilde + times_text(ratio.times.value, ratio.times.bound) + TIMES
     return marked(number, most_serious(ratio.marks) if mark is None else mark)
 
 

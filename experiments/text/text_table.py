@@ -269,7 +269,8 @@ class _Columns:
         return Text(name, "; ".join(filter(None, notes)), remark="; ".join(filter(None, remarks)))
 
     def _load(self, row: Row) -> Text:
-        return Text(load_phrase(row.highest), point=row.highest)
+        tilde = row.cell(THROUGHPUT).estimate.tilde
+        return Text(tilde + load_phrase(row.highest), point=row.highest)
 
     def _measure(self, measure: str, role: Role = "number") -> Column:
         name, unit = numbers.measure_heading(measure), MEASURES[measure].unit
@@ -286,7 +287,9 @@ class _Columns:
 
         def write(row: Row) -> Text:
             cell = row.cell(measure)
-            has_interval = role == "main" or cell.has_wide_run_interval
+            has_interval = (
+                role == "main" or cell.has_wide_run_interval or cell.estimate.is_interpolated
+            )
             notes = [numbers.interval_text(cell) if has_interval else ""]
             if names_loads and self._has_loads and row in self._rows and row.reference:
                 notes.append(f"at {load_phrase(row.reference)}")

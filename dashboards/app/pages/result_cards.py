@@ -20,7 +20,7 @@ from experiments.analysis import Sweep
 
 def below_table(results: ResultIndex, choices: Choices) -> list[Any]:
     """Return the cards of the chosen folder. They follow the first screen's selectors."""
-    sweep = results.sweep(*choices.folders)
+    sweep = choices.sweep(results)
     ratio_map = leading_map(choices.table(sweep))
     cell = choices.selected_cell(ratio_map) if ratio_map else None
     components = []

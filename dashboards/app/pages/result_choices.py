@@ -13,11 +13,19 @@ from dash import ALL, ClientsideFunction, Dash, Input, Output, State
 
 from dashboards.app import activity
 from dashboards.app.activity import RunningCommand
-from dashboards.app.components import select, switch
+from dashboards.app.components import link_control_id, select, switch
+from dashboards.app.pages.operating_control import PARAMETERS, OperatingControl
 from dashboards.app.result_index import ResultIndex
 from dashboards.report.cards import SWITCHES
 from dashboards.report.first_screen import percentiles
-from experiments.analysis import ComparisonTable, Question, RatioMap, Sweep, SweepPair
+from experiments.analysis import (
+    ComparisonTable,
+    OperatingPoint,
+    Question,
+    RatioMap,
+    Sweep,
+    SweepPair,
+)
 from experiments.schema import DOWNTIME, PHASE_COLUMNS
 from experiments.storage.joined_runs import BASELINE_PREFIX
 from experiments.suite import MAIN_MEASURES
@@ -49,6 +57,8 @@ class Choices(NamedTuple):
     """The parent that becomes the baseline when the running sweep ends."""
     cell: str = ""
     """The `cell_id` of the selected cell of a map."""
+    operating: Mapping[str, str] = {}
+    """The parameters of the `OperatingControl`."""
 
     @property
     def folders(self) -> list[str]:
@@ -74,6 +84,7 @@ class Choices(NamedTuple):
             point=given.get("point", ""),
             baseline=given.get("baseline", ""),
             cell=given.get("cell", ""),
+            operating={key: given[key] for key in PARAMETERS if key in given},
         )
 
     @classmethod
@@ -130,6 +141,21 @@ class Choices(NamedTuple):
 
         return max(ratio_map.cells_by_gain(), key=fit)
 
+    def control(self, results: ResultIndex) -> OperatingControl | None:
+        """Return the control of the operating point, if the sweep has one."""
+        return OperatingControl.of(results.sweep(*self.folders), self.operating)
+
+    def operating_point(self, results: ResultIndex) -> OperatingPoint | None:
+        """Return the chosen operating point, unless it is what the suite has asked."""
+        control, points = self.control(results), results.sweep(*self.folders).points
+        is_own = control and control.operating_point != OperatingPoint.of_suite(points)
+        return control.operating_point if control and is_own else None
+
+    def sweep(self, results: ResultIndex) -> Sweep:
+        """Return the sweep with its baseline, at the chosen operating point."""
+        sweep, chosen = results.sweep(*self.folders), self.operating_point(results)
+        return results.cached(chosen, self.folders, lambda: sweep.at(chosen)) if chosen else sweep
+
     def table(self, sweep: Sweep) -> ComparisonTable:
         """Return the comparison table of a sweep that has points."""
         usual = sweep.table()
@@ -158,14 +184,16 @@ def selector(parameter: str, label: str, names: Mapping[str, str], shown: str) -
     """Return a dropdown for a link parameter. `names` maps each value to its label."""
     look = {"size": "xs", "className": "inline", "maxDropdownHeight": 420}
     menu = {"width": "max-content", "position": "bottom-end"}
-    return select(_id(parameter, shown), label, names, shown, comboboxProps=menu, **look)
+    return select(
+        link_control_id(parameter, shown), label, names, shown, comboboxProps=menu, **look
+    )
 
 
 def percentile_switch(choices: Choices) -> Any:
     """Return the switch for the percentile shown beside the median."""
     shown = choices.percentile
     names = {name: name for name in percentiles(shown)}
-    return switch(_id("percentile", shown), "Latency percentile", names, shown)
+    return switch(link_control_id("percentile", shown), "Latency percentile", names, shown)
 
 
 def percentile_selector(choices: Choices) -> Any:
@@ -178,18 +206,20 @@ def connect(app: Dash) -> None:
     """Open the page with another link when a control changes, or a map's cell is clicked."""
     app.clientside_callback(
         ClientsideFunction("ratioMaps", "selectCell"),
-        Output(_id("cell", ALL), "value"),
+        Output(link_control_id("cell", ALL), "value"),
         Input({"graph": ALL}, "clickData"),
-        State(_id("cell", ALL), "data"),
+        State(link_control_id("cell", ALL), "data"),
         prevent_initial_call=True,
     )
-    every_control = _id(ALL, ALL)
+    every_control = link_control_id(ALL, ALL)
     # Dash also calls this when the controls appear. It must not load the same page again.
     app.clientside_callback(
         "(values, ids, folder) => {"
         " const changed = ids.findIndex((id, i) => id.shown !== values[i]);"
         " if (changed < 0) return dash_clientside.no_update;"
         " const query = new URLSearchParams(location.search); query.set('folder', folder);"
+        # Each kind of operating point has its own main measure.
+        " if (ids[changed].parameter === 'at') query.delete('measure');"
         " query.set(ids[changed].parameter, values[changed]);"
         " return paxoscopePrefix.address(`/?${query}`); }",
         Output("address", "href", allow_duplicate=True),
@@ -211,10 +241,6 @@ def _sweep_of_link(results: ResultIndex, running: Sequence[RunningCommand], fold
     suites = [command.sweep for command in running if command.folder == folder]
     suites += [name for name in results.names() if (posixpath.dirname(name) or ".") == folder]
     return next((name for name in suites if not results.problem(name)), folder)
-
-
-def _id(parameter: Any, shown: Any) -> dict[str, Any]:
-    return {"parameter": parameter, "shown": shown}
 
 
 def _measures(sweep: Sweep, question: Question) -> list[str]:

@@ -47,7 +47,7 @@ def draw_first(results: ResultIndex, table: ComparisonTable, choices: Choices) -
     Settings that have panels stay as they are. Values that no point has are ignored.
     """
     figures = []
-    for place in first_screen.places(results.sweep(*choices.folders), table):
+    for place in first_screen.places(choices.sweep(results), table):
         takes_percentile = "percentile" in CATALOGUE[place.name].choices
         options = {"percentile": choices.percentile} if takes_percentile else {}
         drawn = _draw(results, choices.folders, place, options)

@@ -21,6 +21,7 @@ from dashboards.figures.style import theme
 from dashboards.report.first_screen import ROWS_MAX
 from dashboards.report.html import render_table
 from experiments.analysis import Change
+from experiments.schema import has_rates
 from experiments.text import Headline, headline_of, text_table_of
 from experiments.text.tags import Tag
 
@@ -38,7 +39,8 @@ class Screen:
     def __init__(self, results: ResultIndex, choices: Choices) -> None:
         self._results = results
         self._name = choices.folder
-        self._sweep = results.sweep(*choices.folders)
+        self._sweep = choices.sweep(results)
+        self.operating_point = choices.operating_point(results)
         self._chosen = choices._replace(percentile=choices.percentile or self._sweep.percentile)
         self.table = None if self._sweep.points.empty else self._chosen.table(self._sweep)
         self.percentile = self._chosen.percentile
@@ -55,6 +57,8 @@ class Screen:
         """Return the screen, with `actions` beside its title and `remarks` above its figures."""
         texts = headline_of(self._sweep, self.table)
         parts = [head(texts, actions, self._address_of, self._about_sweeps), *remarks]
+        if control := self._chosen.control(self._results):
+            parts.append(control.layout())
         if self.table is not None:
             figures = result_figures.card(self.figures, self._chosen, leading_map(self.table))
             parts += [figures, self._table_card()]
@@ -82,6 +86,7 @@ class Screen:
         own = self._results.sweep(self._name)
         if own.points.empty:
             return set()
+        own = own.at(self.operating_point) if has_rates(own.points) else own
         texts = text_table_of(own, self._chosen.table(own), ROWS_MAX, percentile=self.percentile)
         keys = {key for each in texts.caveats if each.fix for key in each.fix.change}
         # Only a folded row is a lower bound, and a comparison folds all rows.

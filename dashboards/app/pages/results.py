@@ -138,16 +138,19 @@ def _of_sweep(
     choices = wanted.drawable(results)
     name, baseline = choices.folder, choices.baseline
     screen = Screen(results, choices)
-    files = {"Report (HTML)": report_address(name, baseline)}
+    chosen = screen.operating_point
+    files = {"Report (HTML)": report_address(name, baseline, chosen)}
     if screen.table is not None:
         shown = screen.table.question, screen.percentile, baseline
-        files["Table (CSV)"] = table_address(name, "csv", *shown)
-        files["Table (LaTeX)"] = table_address(name, "tex", *shown)
+        files["Table (CSV)"] = table_address(name, "csv", *shown, chosen=chosen)
+        files["Table (LaTeX)"] = table_address(name, "tex", *shown, chosen=chosen)
     drawn = [each for each in screen.figures if not isinstance(each.figure, Failure)]
     graphs = {each.name: each.place.choice.plot.title for each in drawn}
     if len(results.names()) > 1:
         actions = [*actions, result_sweeps.compare_button(name)]
-    actions = [*actions, *form_links.change_button(results, name), export.page_menu(files, graphs)]
+    change = {"p99_limit_ms": f"{chosen.p99_limit_ms:g}"} if chosen and chosen.p99_limit_ms else {}
+    rerun = form_links.change_button(results, name, change)
+    actions = [*actions, *rerun, export.page_menu(files, graphs)]
     remarks = list(result_sweeps.note(results, name))
     if pair := wanted.pair(results):
         remarks.append(result_sweeps.baseline_bar(pair))

@@ -50,6 +50,18 @@ def place_at_highest_load(runs: pd.DataFrame, view: View, loads: Collection[str]
     )
 
 
+def place_at_own_rates(runs: pd.DataFrame, view: View) -> Layout:
+    """Like `place_at_highest_load`, for one open loop per curve, each at its own rate."""
+    layout = place_settings(runs, view, x="", directions=("rows",), pooled=["arrival_rate_rps"])
+    panel, *others = layout.panels
+    if others:  # Then `load_notes` names the rates.
+        return replace(layout, tuning="")
+    rates = load_phrase(panel.curves[0].records[0])
+    if not has_one_load(layout):
+        rates = _loads_by_name(panel.curves)
+    return replace(layout, tuning=f"nearest measured rate: {rates}")
+
+
 def with_drawn_runs(figure: go.Figure, layout: Layout) -> go.Figure:
     """Record in a figure which runs it shows, for its caption."""
     run_ids = sorted(layout.points["run_id"])

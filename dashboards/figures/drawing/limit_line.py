@@ -1,4 +1,4 @@
-"""Draws a suite's p99 limit across its latency curves, and marks the highest rate within it.
+"""Draws a p99 limit across latency curves.
 
 A baseline with another limit has a line of its own.
 """
@@ -10,12 +10,11 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.figures.drawing import baseline
-from dashboards.figures.drawing.curves import Curve
 from dashboards.figures.drawing.grid import Json
-from dashboards.figures.drawing.guides import guide, halo, legend_entry
+from dashboards.figures.drawing.guides import guide, legend_entry
 from dashboards.figures.style import theme
-from experiments.analysis import IS_HIGHEST, p99_limit_ms
-from experiments.schema import THROUGHPUT, differing_limits_ms
+from experiments.analysis import p99_limit_ms
+from experiments.schema import differing_limits_ms
 from experiments.text import limit_phrase
 
 NAME = "limit"
@@ -41,13 +40,6 @@ def lines(points: pd.DataFrame, x_axis: Json) -> Iterator[Json]:
     for each in _limits(points):
         trace = guide(ends, [each.limit_ms] * 2, each.name, line=each.line)
         yield dict(trace.update(meta=NAME, showlegend=False).to_plotly_json())
-
-
-def marks(curve: Curve, colour: str) -> Iterator[Json]:
-    """Yield a disc on the p99 of a curve's highest rate within the limit, if it has one."""
-    for point in curve.records:
-        if point.get(IS_HIGHEST) and point[THROUGHPUT] > 0:
-            yield halo(point[THROUGHPUT], point["latency_ms_p99"], colour).to_plotly_json()
 
 
 def explanations(points: pd.DataFrame) -> Iterator[tuple[go.Scatter, str]]:

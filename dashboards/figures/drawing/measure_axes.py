@@ -15,13 +15,18 @@ from dashboards.figures.drawing.facets import can_share, setting_axis
 from dashboards.figures.drawing.grid import Json, wrapped
 from dashboards.figures.drawing.layout import Layout, Panel
 from dashboards.figures.style import theme
-from experiments.analysis import LOADS, PEAK, PROTOCOL, REGION, Floats
+from experiments.analysis import LOADS, PEAK, PROTOCOL, REGION, Floats, OperatingPoint
 from experiments.schema import MEASURES, MEDIAN, THROUGHPUT, has_rates
 from experiments.text import round_significant, setting_heading, value_texts
 
 _HEADROOM = 1.12
 _LOG_MARGIN = 0.06
 """The room beyond the values, as a factor and as a share of a logarithmic axis."""
+
+_GUIDE_ROOM = 1.25
+_GUIDE_SHARE_MIN = 1 / 3
+"""An axis reaches this factor above a guide. It is logarithmic if a guide would be lower than this
+share of its height, where the curves around the guide could not be told apart."""
 
 _LOG_STEPS = ((1,), (1, 3), (1, 2, 5), (1, 1.5, 2, 3, 4, 5, 7))
 """The ticks of a power of ten, from the fewest to the most."""
@@ -90,6 +95,7 @@ class ThroughputAxis:
         values = _values(layout.points, [self._column])
         if self.has_peaks:
             values = np.append(values, [peak.estimate.value for peak in layout.points[PEAK]])
+            values = np.append(values, OperatingPoint.of(layout.points).rate_rps)
         title = MEASURES[THROUGHPUT].title
         axis = log_axis(title, values) if layout.view.log_x else linear_axis(title, values)
         self.layout = {key: axis[key] for key in axis if key not in _GRID_ONLY} | _TICKS_ONLY
@@ -161,17 +167,20 @@ def _measure_axis(
     has_lines: bool,
 ) -> Json:
     measure = MEASURES[columns[0]]
-    title = f"{'Latency' if measure.column == MEDIAN else measure.label} ({measure.unit})"
+    is_plain = measure.column == MEDIAN or len(columns) > 1  # The legend names the percentiles.
+    title = f"{'Latency' if is_plain else measure.label} ({measure.unit})"
     ends = [f"{columns[0]}_low", f"{columns[0]}_high"]
     values = np.concatenate([_values(panel.points, [*columns, *ends]) for panel in panels])
-    values = np.append(values, guides)
+    values = np.append(values, [factor * each for each in guides for factor in (1, _GUIDE_ROOM)])
     curves = [_values(curve.rows, columns) for panel in panels for curve in panel.curves]
     # Bars stand on zero, and so does every throughput along the load. So only their tops count.
     if not has_lines or (layout.x in LOADS and measure.column == THROUGHPUT):
         curves = [curve[curve == curve.max(initial=0.0)] for curve in curves]
     is_wide = theme.spans_widely(np.concatenate([guides, *curves]))
+    is_wide |= any(each < _GUIDE_SHARE_MIN * values.max() for each in guides)
     is_log = is_wide if layout.view.log_y is None else layout.view.log_y
-    return log_axis(title, values) if is_log else linear_axis(title, values)
+    axis = log_axis(title, values) if is_log else linear_axis(title, values)
+    return axis if len(values) else axis | {"showticklabels": False}
 
 
 def linear_axis(title: str, values: Floats) -> Json:

@@ -9,7 +9,14 @@ from typing import Any
 
 import plotly.graph_objects as go
 
-from dashboards.figures.drawing import baseline, bound_marks, crossings, limit_line, peak_lines
+from dashboards.figures.drawing import (
+    baseline,
+    bound_marks,
+    crossings,
+    limit_line,
+    peak_lines,
+    reading_marks,
+)
 from dashboards.figures.drawing.curves import Curve
 from dashboards.figures.drawing.grid import Json, Subplot, draw_grid
 from dashboards.figures.drawing.guides import legend_entry
@@ -17,9 +24,9 @@ from dashboards.figures.drawing.hover import curve_hovers, marker_attributes
 from dashboards.figures.drawing.layout import Layout, Panel
 from dashboards.figures.drawing.measure_axes import SettingAxis, ThroughputAxis, measure_axes
 from dashboards.figures.style import theme
-from experiments.analysis import BELOW_PEAK, PROTOCOL, Cell, p99_limit_ms
-from experiments.schema import P99
-from experiments.text import OVERLOADED, cell_text
+from experiments.analysis import BELOW_PEAK, PROTOCOL, READING, Cell, OperatingPoint, p99_limit_ms
+from experiments.schema import MEDIAN, P99
+from experiments.text import OVERLOADED, cell_text, measure_name
 
 _PANEL_HEIGHTS_PIXELS = {1: 220, 2: 150}
 _LOW_PANEL_HEIGHT_PIXELS = 130
@@ -97,6 +104,8 @@ class _Drawing:
         has_bars: bool,
     ) -> None:
         self._limit_ms = limit_ms
+        is_curve = isinstance(x, ThroughputAxis)
+        self._rate_rps = OperatingPoint.of(layout.points).rate_rps if is_curve else 0.0
         self._layout = layout
         self._x = x
         self._measure = measure
@@ -109,6 +118,8 @@ class _Drawing:
         """Yield the traces of a panel that has this y axis."""
         if self._limit_ms:
             yield from limit_line.lines(self._layout.points, self._x.layout)
+        if self._rate_rps:
+            yield reading_marks.rate_line(self._rate_rps, y)
         for curve in panel.curves:
             names = {"legendgroup": curve.name, "showlegend": False}
             if self._x.has_groups:  # Otherwise Plotly would set each bar off its name.
@@ -122,7 +133,8 @@ class _Drawing:
                 line = peak_lines.traces(curve, self._colour(curve), y, rows.get(curve.name, 0))
                 names = {"legendgroup": curve.name, "showlegend": False}
                 yield from (trace | names for trace in line)
-        if self._x.has_scale and len(current) == 2:
+        # At a limit or a rate, the discs are what a reader looks for.
+        if self._x.has_scale and len(current) == 2 and not (self._limit_ms or self._rate_rps):
             one, other = (
                 dict(zip(self._x.places(curve), self._cells(curve), strict=True))
                 for curve in current
@@ -154,13 +166,19 @@ class _Drawing:
             yield peak_lines.explanation()
         if limit_line.NAME in kinds:
             yield from limit_line.explanations(self._layout.points)
+        if reading_marks.RATE_LINE in kinds:
+            yield reading_marks.rate_explanation(self._rate_rps)
+        cells = (cell for curve in self._curves for cell in self._cells(curve))
+        if reading_marks.SIGN in kinds or any(cell.estimate.is_interpolated for cell in cells):
+            yield reading_marks.sign_explanation()
         if crossings.NAME in kinds:
             yield crossings.explanation()
 
     def _percentile_explanations(self, name: str) -> Iterator[tuple[go.Scatter, str]]:
         if self._x.has_scale:
-            sentence = f"Solid lines show the median, and dotted lines the {name}."
-            yield legend_entry("median", line=_LINE), ""
+            solid = "median" if self._measure == MEDIAN else measure_name(self._measure)
+            sentence = f"Solid lines show the {solid}, and dotted lines the {name}."
+            yield legend_entry(solid, line=_LINE), ""
             yield legend_entry(name, line=_FURTHER_LINE), sentence
         else:
             mark = _FURTHER_MARK | {"line": {"width": 2, "color": theme.MUTED}}
@@ -171,18 +189,24 @@ class _Drawing:
         cells = self._cells(curve)
         hovers = curve_hovers(curve, self._measure)
         if self._limit_ms:
-            yield from limit_line.marks(curve, self._colour(curve))
+            yield from reading_marks.discs(curve, P99, self._colour(curve))
+        for column in (self._measure, *self._further.values()) if self._rate_rps else ():
+            yield from reading_marks.discs(curve, column, self._colour(curve))
+        tildes = tuple(cell.estimate.tilde for cell in cells)
         yield {
             **self._values(curve, self._measure, y),
             **(self._bars(curve, cells) if self._has_bars else self._markers(curve, cells)),
             **marker_attributes(curve.rows, hovers),
             "name": curve.name,
             "error_y": theme.interval(curve.rows, self._measure),
+            **({"meta": tildes} if any(tildes) else {}),  # For the figure's CSV.
         }
         for name, column in self._further.items():
             yield self._values(curve, column, y) | self._percentile(curve, name, column)
         if self._has_numbers:
-            yield self._values(curve, f"{self._measure}_high", y) | _numbers(cells)
+            yield _numbers(self._values(curve, f"{self._measure}_high", y), cells)
+        else:
+            yield from reading_marks.signs(self._x.places(curve), cells, self._colour(curve))
         if any(cell.estimate.is_overloaded for cell in cells):
             yield self._overloads(curve, cells, y)
 
@@ -276,8 +300,13 @@ class _Drawing:
         return theme.shade(curve.protocol, mix)
 
 
-def _numbers(cells: Sequence[Cell]) -> Json:
+def _numbers(tops: Json, cells: Sequence[Cell]) -> Json:
+    """Return the numbers above bars. A reading without one has a dash in place of its bar."""
     # A figure has no footnotes, so it marks only bounds.
     texts = [cell_text(cell, cell.estimate.mark) if cell.has_number else "" for cell in cells]
+    heights = list(tops["y"])
+    for index, cell in enumerate(cells):
+        if cell.point.get(READING) and not cell.has_number:
+            texts[index], heights[index] = cell_text(cell), 0.0
     look = {"textposition": "top center", "textfont": {"size": 11}}
-    return {"mode": "text", "text": texts, **look, **_ONLY_A_MARK}
+    return {**tops, "y": heights, "mode": "text", "text": texts, **look, **_ONLY_A_MARK}

@@ -21,14 +21,16 @@ from dashboards.figures.selection.questions import BY_CLIENTS, of_report
 from dashboards.figures.style import theme
 from dashboards.figures.time_series.side_by_side import faults_over_time
 from experiments.analysis import (
+    REGION,
     ComparisonTable,
+    OperatingPoint,
     Question,
     RatioMap,
     Sweep,
     aggregate_repeats,
     is_latency,
 )
-from experiments.schema import CHOSEN, DOWNTIME
+from experiments.schema import CHOSEN, DOWNTIME, THROUGHPUT
 from experiments.suite import AUTO
 
 CARDS = (latency_breakdown, usage_of_hosts)
@@ -57,7 +59,7 @@ class FigureChoice(NamedTuple):
 
     def _figure(self, sweep: Sweep) -> go.Figure:
         options = dict(self.options)
-        view = View.taken_from(options)
+        view, sweep = View.taken_from(options), sweep.at(OperatingPoint.taken_from(options))
         return entry_of(self.plot).draw_sweep(sweep, view, **options)
 
 
@@ -80,9 +82,17 @@ def first_figures(sweep: Sweep, table: ComparisonTable) -> list[FigureChoice]:
 def measure_figures(sweep: Sweep, question: Question) -> list[FigureChoice]:
     """Return the figure of the main measure's absolute values, and the one that goes beside it."""
     is_usual = question.subject == Question.of(sweep.points).subject
-    options = {} if is_usual else {"subject": question.subject}
+    options: dict[str, Any] = {} if is_usual else {"subject": question.subject}
+    chosen = OperatingPoint.chosen_for(sweep.points)
+    options |= chosen.options if chosen else {}
     throughput = FigureChoice(headline.throughput, options)
     latency = FigureChoice(headline.latency, options)
+    if _pools_regions(sweep, question):
+        latency = latency.with_options(**OperatingPoint.of(sweep.points).options)
+    is_at_rate = chosen and chosen.rate_rps and headline.has_whole_curves(sweep.points, question)
+    if is_at_rate and question.measure in headline.LATENCY_MEASURES:
+        bars = FigureChoice(headline.latency_at_rate, {**options, "measure": question.measure})
+        return [bars, latency]
     if question.measure == DOWNTIME:
         has_faults = sweep.points["faults"].any()
         beside = FigureChoice(faults_over_time) if has_faults else latency
@@ -91,6 +101,14 @@ def measure_figures(sweep: Sweep, question: Question) -> list[FigureChoice]:
         cost = FigureChoice(headline.request_cost, {**options, "measure": question.measure})
         return [cost, latency if is_latency(question.measure) else throughput]
     return [latency, throughput] if is_latency(question.measure) else [throughput, latency]
+
+
+def _pools_regions(sweep: Sweep, question: Question) -> bool:
+    """Return whether the first screen has the curves of all regions together, as its table has."""
+    has_curves = REGION in sweep.points_by_region and headline.has_whole_curves(
+        sweep.points, question
+    )
+    return has_curves and question.measure == THROUGHPUT
 
 
 def further_figures(
@@ -111,15 +129,20 @@ def further_figures(
     if cell:
         where = {key: AUTO if value == CHOSEN else value for key, value in cell.items()}
         cards = [each.with_options(where=where) if each.plot in CARDS else each for each in cards]
+    if _pools_regions(sweep, table.question):
+        plots.insert(0, latency_by_region)
     return [*cards, *map(FigureChoice, plots)]
 
 
 def card_figures(sweep: Sweep) -> Iterator[FigureChoice]:
-    """Yield the `CARDS` that apply to a sweep, and then its placement if it has one."""
+    """Yield the `CARDS` that apply to a sweep, at its operating point, and then any placement."""
     if sweep.p99_ms_max < math.inf:
         return  # The cards would show arbitrary trials of `paxoscope tune`, not the table's rows.
+    operating_point = OperatingPoint.of(sweep.points)
+    is_usual = operating_point.is_peak and OperatingPoint.of_suite(sweep.points).is_peak
+    options = {} if is_usual else operating_point.options
     if has_breakdown(sweep.points):
-        yield FigureChoice(latency_breakdown)
-    yield FigureChoice(usage_of_hosts)
+        yield FigureChoice(latency_breakdown, options)
+    yield FigureChoice(usage_of_hosts, options)
     if len(shown_run(sweep.runs)):
         yield FigureChoice(placement)

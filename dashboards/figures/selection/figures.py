@@ -16,7 +16,7 @@ from dashboards.figures.ratio_maps import gain_map
 from dashboards.figures.selection.choices import card_figures, first_figures
 from dashboards.figures.selection.questions import LATENCY_CURVES, of_report
 from dashboards.figures.style import theme
-from experiments.analysis import Sweep, aggregate_repeats
+from experiments.analysis import OperatingPoint, Sweep, aggregate_repeats
 from experiments.errors import InputError
 from experiments.schema import is_valid
 from experiments.storage import read_runs
@@ -25,6 +25,7 @@ from experiments.suite import one_of
 BY_NAME_ONLY = (
     "custom",
     "request_cost",
+    "latency_at_rate",
     "gain_map",
     "price_map",
     "latency_under_load",
@@ -71,11 +72,12 @@ def figure(
 ) -> go.Figure:
     """Draw a figure of a result folder, or of some of its runs; by default the first of `names`.
 
-    Without a `view`, its fields can be among the `options`. Raises InputError if the figure or the
-    view does not apply to the runs, or ResultsError if a table cannot be read.
+    Without a `view`, its fields can be among the `options`, like an `OperatingPoint`'s. Raises
+    InputError if they or the figure do not apply, or ResultsError if a table cannot be read.
     """
     if runs is None:
         runs = read_runs(folder)
+    runs = Sweep(runs, folder).at(OperatingPoint.taken_from(options)).all_runs
     entry = CATALOGUE[_checked_name(folder, name, runs)]
     if not name and entry.plot is gain_map and (view or options.keys() - entry.options):
         entry = entry_of(headline.throughput)  # A map has no panels or scales to choose.

@@ -3,6 +3,7 @@
 - A warning about both the throughput and the latency of most points is a tag, and marks nothing.
 - A caveat that applies to every number of a column marks the heading instead.
 - Of its remaining caveats, a cell shows only the most serious mark.
+- The sign of an interpolated value is part of its number, so it is always shown.
 """
 
 from collections import Counter
@@ -12,13 +13,15 @@ from typing import NamedTuple
 
 from experiments.analysis.comparison_table.table import ComparisonTable, Row
 from experiments.analysis.estimates.cell import WARNED, WARNINGS, Cell
-from experiments.analysis.estimates.estimate import AT_LEAST, AT_MOST
+from experiments.analysis.estimates.estimate import AT_LEAST, AT_MOST, INTERPOLATED
 from experiments.analysis.estimates.ratio import INCONCLUSIVE, TIE, Ratio, Verdict
 from experiments.analysis.warnings.rules import ABOUT_LAG
 from experiments.schema.measures import MEDIAN, THROUGHPUT
 
 BY_SERIOUSNESS = (INCONCLUSIVE, AT_MOST, AT_LEAST, WARNED, TIE)
-"""All marks, the most serious first."""
+"""The marks of which a cell shows one, the most serious first."""
+
+ALL_MARKS = (INTERPOLATED, *BY_SERIOUSNESS)
 
 UNANSWERED = "unanswered-requests"
 """The warning that `Basis.CUT_SHORT` states. It needs no dagger of its own."""
@@ -39,6 +42,7 @@ class Basis(Enum):
     BOTH_BOUNDED = auto()
     NOISE = auto()
     BUSY = auto()
+    INTERPOLATION = auto()
     TIE = auto()
 
 
@@ -77,7 +81,10 @@ class ColumnMarks(NamedTuple):
         """Return a number's reasons whose marks are visible, in its cell or on the heading."""
         reasons = [each for each in _reasons(number) if each not in self.elsewhere]
         visible = self.mark(number) + self.heading
-        return [each for each in reasons if each.mark in visible]
+        stated = [each for each in reasons if each.mark in visible]
+        if number and INTERPOLATED in number.marks:
+            stated.append(Reason(INTERPOLATED, Basis.INTERPOLATION))
+        return stated
 
 
 class Marking:

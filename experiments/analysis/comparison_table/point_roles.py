@@ -8,7 +8,11 @@ from numpy.typing import NDArray
 
 from experiments.analysis.comparison_table.question import Question
 from experiments.analysis.comparison_table.table import ComparisonTable
-from experiments.analysis.estimates.estimate import THROUGHPUT_COLUMNS
+from experiments.analysis.curves.operating_point import OperatingPoint
+from experiments.analysis.estimates.estimate import ENDS, INTERPOLATED_MEASURES
+from experiments.analysis.estimates.points import aggregate_repeats
+from experiments.analysis.variation import matching
+from experiments.schema.measures import MEASURES
 from experiments.schema.rows import Point, cell
 
 BELOW_PEAK = "is_below_peak"
@@ -21,33 +25,72 @@ IS_REFERENCE = "is_reference"
 PEAK = "peak"
 """The `Cell` with the highest throughput of all its loads."""
 
+READING = "reading"
+"""Its curve's reading at a p99 limit or a rate, if it is the measured point nearest to that.
+
+Otherwise it is None.
+"""
+
 _POSITION = "position"
+_OF_READINGS = (
+    *(measure + end for measure in MEASURES for end in ENDS),
+    *("arrival_rate_rps", "overloaded", "lower_bound_percentile"),
+)
 
 
 def with_roles(points: pd.DataFrame, question: Question) -> pd.DataFrame:
-    """Return points with the columns `BELOW_PEAK`, `IS_HIGHEST`, `IS_REFERENCE` and `PEAK`.
-
-    With a latency limit, the highest point of a row also gets the row's throughput.
-    """
+    """Return points with the columns that this module names."""
     positions = np.arange(len(points))
     table = ComparisonTable(points.assign(**{_POSITION: positions}), question)
+
+    is_at_rate = bool(table.operating_point.rate_rps)
 
     def are_among(chosen: Iterable[Point | None]) -> NDArray[np.bool_]:
         return np.isin(positions, [cell(point, _POSITION) for point in chosen if point])
 
-    peaks = np.empty(len(points), object)
+    peaks, readings = np.empty(len(points), object), np.empty(len(points), object)
     for row in table.folded:
         for point in row.points:
             peaks[cell(point, _POSITION)] = row.peak
+        if reading := row.highest if row.p99_limit_ms else is_at_rate and row.reference:
+            readings[cell(reading, _POSITION)] = reading
     columns = {
         BELOW_PEAK: are_among(row.highest for row in table.rows if row.is_below_peak),
         IS_HIGHEST: are_among(row.highest for row in table.folded),
         IS_REFERENCE: are_among(row.reference for row in table.folded),
     }
-    points = points.assign(**columns, **{PEAK: peaks})
-    for key in THROUGHPUT_COLUMNS if table.p99_limit_ms else ():
-        values = points[key].to_numpy(copy=True)
-        for row in table.folded:
-            values[cell(row.highest, _POSITION)] = cell(row.highest, key)
-        points[key] = values
-    return points
+    return points.assign(**columns, **{PEAK: peaks, READING: readings})
+
+
+def as_read(points: pd.DataFrame) -> pd.DataFrame:
+    """Return points `with_roles`, in which each `READING` replaces its nearest point's numbers."""
+    readings = points[READING].tolist()
+    if not any(readings):
+        return points
+    columns = {
+        key: [each[key] if each else own for each, own in zip(readings, points[key], strict=True)]
+        for key in _OF_READINGS
+        if key in points
+    }
+    columns[INTERPOLATED_MEASURES] = [
+        (each or {}).get(INTERPOLATED_MEASURES, ()) for each in readings
+    ]
+    read = pd.concat(
+        [points.drop(columns=list(columns), errors="ignore"), pd.DataFrame(columns, points.index)],
+        axis=1,
+    )
+    read.attrs = points.attrs
+    return read
+
+
+def nearest_runs(runs: pd.DataFrame) -> pd.DataFrame | None:
+    """Return each curve's runs nearest to a chosen limit or rate; None without such a choice.
+
+    A breakdown or a host's load cannot be interpolated, so these runs stand in.
+    """
+    chosen = OperatingPoint.chosen_for(runs)
+    if chosen is None or chosen.is_peak:
+        return None
+    points = aggregate_repeats(runs)
+    points = with_roles(points, Question.of(points))
+    return matching(runs, points[points[READING].notna()])

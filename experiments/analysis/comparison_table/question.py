@@ -7,15 +7,16 @@ import pandas as pd
 
 from experiments.analysis.comparison_table.dimensions import Dimension, find_dimensions
 from experiments.analysis.comparison_table.unaffected import unaffected
+from experiments.analysis.curves.operating_point import OperatingPoint
 from experiments.analysis.variation import PROTOCOL, swept_settings, usual_load
 from experiments.errors import InputError
 from experiments.schema import suite_order
-from experiments.schema.measures import DOWNTIME, MEDIAN, P99, THROUGHPUT
+from experiments.schema.measures import DOWNTIME, MEASURES, MEDIAN, P99, THROUGHPUT
 from experiments.schema.peak_roles import BEST, as_asked, has_rates, without_lower_loads
 from experiments.schema.points import CHOSEN
 from experiments.schema.variants import with_variants
 from experiments.suite import AUTO
-from experiments.suite.definition import MAIN_MEASURES
+from experiments.suite.definition import MAIN_MEASURES, PERCENTILE_COLUMNS
 from experiments.suite.run_config import one_of
 
 _OF_SEARCHES = ("tuned", "peak_role")
@@ -66,8 +67,7 @@ class Question(NamedTuple):
             subject = (
                 named.subject if named.subject in subjects else _usual_subject(question, points)
             )
-        usual_measure = named.measure if named.measure in MAIN_MEASURES else _usual_measure(points)
-        return question._replace(subject=subject, measure=measure or usual_measure)
+        return question._replace(subject=subject, measure=measure or _main_measure(points))
 
     @property
     def varied(self) -> list[str]:
@@ -108,6 +108,18 @@ def _usual_subject(question: Question, points: pd.DataFrame) -> str:
     found = unaffected(with_variants(points), question.dimensions)
     idle = {each.key for each in found if each.are_all}
     return next((key for key in subjects if key not in idle), subjects[0])
+
+
+def _main_measure(points: pd.DataFrame) -> str:
+    """Return the suite's main measure, unless a reader's operating point has no effect on that."""
+    named, chosen = suite_order.named_by_suite(points), OperatingPoint.chosen_for(points)
+    measure = named.measure if named.measure in MAIN_MEASURES else _usual_measure(points)
+    if chosen is None or chosen == OperatingPoint.of_suite(points):
+        return measure
+    if not chosen.rate_rps:
+        return THROUGHPUT
+    is_at_rate = MEASURES[measure].needs_equal_load(has_rates=True)
+    return measure if is_at_rate else PERCENTILE_COLUMNS[named.percentile]
 
 
 def _usual_measure(points: pd.DataFrame) -> str:

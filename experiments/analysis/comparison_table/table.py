@@ -3,6 +3,7 @@
 It has a row per protocol and combination of settings. Unless the load is the subject, all loads are
 *folded* into one row. It has each measure at the load that `Measure.compared_at` declares. With a
 latency limit, its throughput is the highest request rate within the limit, instead of the peak.
+At a rate that the reader has chosen, that rate takes the place of the reference rate.
 """
 
 import math
@@ -18,7 +19,7 @@ from experiments.analysis.comparison_table.question import Question
 from experiments.analysis.comparison_table.unaffected import Unaffected, unaffected
 from experiments.analysis.curves.curve import Curve, with_throughput
 from experiments.analysis.curves.light_load import is_busy
-from experiments.analysis.curves.operating_point import p99_limit_ms
+from experiments.analysis.curves.operating_point import OperatingPoint, p99_limit_ms
 from experiments.analysis.estimates.cell import Cell
 from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.ratio import Ratio
@@ -90,12 +91,22 @@ class Row:
         is_known = self.peak.point["peak_role"] != RATE and not self.peak.estimate.may_be_higher
         return Curve(rates, self.peak.estimate.value if is_known else math.inf)
 
-    def apply_limit(self, limit_ms: float) -> None:
-        """Make the highest rate within a limit its throughput. A wide bracket leaves a bound."""
+    def apply_limit(self, limit_ms: float, *, is_searched: bool = True) -> None:
+        """Make the highest rate within a limit its throughput.
+
+        A wide bracket leaves a lower bound. Only a limit that was never searched is interpolated.
+        """
         reading = self.curve.within(limit_ms)
         self.p99_limit_ms = limit_ms
+        if reading.crossing and not (is_searched or reading.is_narrow):
+            self.highest, self.is_below_peak = reading.crossing, False
+            return
         self.highest = reading.met or with_throughput(self.points[0], math.nan)
         self.is_below_peak = reading.met is not None and not reading.is_narrow
+
+    def apply_rate(self, rate_rps: float) -> None:
+        """Make its curve's reading at a rate its reference."""
+        self.reference = self.curve.at(rate_rps) if self.curve.points else None
 
     @property
     def misses_limit(self) -> bool:
@@ -118,9 +129,13 @@ class Row:
             return Cell.of(self.highest, measure, is_below_peak=self.is_below_peak)
         if self.reference is None:
             return Cell(self.highest, measure, Estimate.single(math.nan))
-        is_price = measure == MEDIAN and bool(self.reference.get(_AT_REFERENCE_RATE))
+        is_price = measure == MEDIAN and self.reference in self._at_reference_rate
         number = Cell.of(self.reference, measure)
         return number._replace(is_busy=is_price and is_busy(self.reference))
+
+    @cached_property
+    def _at_reference_rate(self) -> list[Point]:
+        return [point for point in self.points if point.get(_AT_REFERENCE_RATE)]
 
     def ratio(self, other: "Row | None", measure: str) -> Ratio | None:
         """Return a measure relative to another row, if the two can be compared."""
@@ -160,6 +175,8 @@ class ComparisonTable:
         self.keys = self._combination if self.is_folded else self._with_load
         """The settings that tell the `rows` of one protocol apart."""
         self.has_rates = has_rates(points)
+        self.operating_point = OperatingPoint.of(points)
+        self._is_searched = self.operating_point == OperatingPoint.of_suite(points)
         # The limit applies to the p99 of all regions together, which split points lack.
         self.p99_limit_ms = 0.0 if REGION in points else p99_limit_ms(points)
 
@@ -244,7 +261,9 @@ class ComparisonTable:
             if has_loads:
                 row.loads = [self._at_one_load(row, point) for point in points]
             if self.p99_limit_ms and (limit_ms := self._own_limit_ms(highest)):
-                row.apply_limit(limit_ms)
+                row.apply_limit(limit_ms, is_searched=self._is_searched)
+            if rate_rps := self.operating_point.rate_rps:
+                row.apply_rate(rate_rps)
             rows.append(row)
         linked = self._linked(rows, self._combination)
         self._linked([each for row in rows for each in row.loads], self._with_load)

@@ -1,11 +1,87 @@
-"""The operating point of a sweep: where its curves are compared."""
+"""The *operating point* of a sweep: where its curves are compared.
+
+That is at their peaks, within a p99 limit, or at a request rate. The suite gives the default. A
+reader of the finished result may choose another, which changes no run. Like the suite's question,
+the choice travels in the `DataFrame.attrs` of runs and points, so every table and figure sees it.
+"""
+
+import math
+from numbers import Real
+from typing import Any, NamedTuple, Self
 
 import pandas as pd
 
+from experiments.errors import InputError
 from experiments.schema.peak_roles import has_rates
-from experiments.schema.suite_order import named_by_suite
+from experiments.schema.suite_order import CHOSEN_POINT, named_by_suite
+
+
+class OperatingPoint(NamedTuple):
+    """A p99 limit or a request rate. Without either, it stands for the peaks."""
+
+    p99_limit_ms: float = 0.0
+    rate_rps: float = 0.0
+
+    @classmethod
+    def of(cls, table: pd.DataFrame) -> Self:
+        """Return the operating point of runs or points: the reader's, or else the suite's."""
+        return cls.chosen_for(table) or cls.of_suite(table)
+
+    @classmethod
+    def of_suite(cls, table: pd.DataFrame) -> Self:
+        """Return what the suite asks. While there are only peaks, its limit cannot apply."""
+        return cls(named_by_suite(table).p99_limit_ms if has_rates(table) else 0.0)
+
+    @classmethod
+    def chosen_for(cls, table: pd.DataFrame) -> Self | None:
+        """Return the reader's choice, if `with_choice` has attached one."""
+        return cls(*table.attrs[CHOSEN_POINT]) if CHOSEN_POINT in table.attrs else None
+
+    @classmethod
+    def given(cls, p99_limit_ms: Any = None, rate_rps: Any = None) -> Self | None:
+        """Return a user's choice, or None without one. Raise InputError for a bad value."""
+        if p99_limit_ms is not None and rate_rps is not None:
+            raise InputError("p99_limit_ms and rate_rps: give only one of them")
+        if rate_rps is not None:
+            if not (_is_finite(rate_rps) and rate_rps > 0):
+                raise InputError(f"rate_rps {rate_rps!r}: must be a number above 0")
+            return cls(rate_rps=float(rate_rps))
+        if p99_limit_ms is not None:
+            if not (_is_finite(p99_limit_ms) and p99_limit_ms >= 0):
+                advice = "must be a number above 0, or 0 for the peaks"
+                raise InputError(f"p99_limit_ms {p99_limit_ms!r}: {advice}")
+            return cls(float(p99_limit_ms))
+        return None
+
+    @classmethod
+    def taken_from(cls, options: dict[str, Any]) -> Self | None:
+        """Remove the arguments of `given` from a figure's options, and return the choice."""
+        return cls.given(*(options.pop(key, None) for key in cls._fields))
+
+    @property
+    def options(self) -> dict[str, float]:
+        """The keyword arguments with which `given` returns it."""
+        return {"rate_rps": self.rate_rps} if self.rate_rps else {"p99_limit_ms": self.p99_limit_ms}
+
+    @property
+    def is_peak(self) -> bool:
+        """Whether it has neither a limit nor a rate."""
+        return not (self.p99_limit_ms or self.rate_rps)
+
+
+def with_choice(table: pd.DataFrame, chosen: OperatingPoint | None) -> pd.DataFrame:
+    """Return runs or points with a reader's operating point, or without one."""
+    table = table.copy(deep=False)
+    table.attrs = {key: value for key, value in table.attrs.items() if key != CHOSEN_POINT}
+    if chosen:
+        table.attrs[CHOSEN_POINT] = tuple(chosen)  # pandas may store the attributes as JSON.
+    return table
 
 
 def p99_limit_ms(table: pd.DataFrame) -> float:
-    """Return the limit of some runs or points; 0 without one, or while they have only peaks."""
-    return named_by_suite(table).p99_limit_ms if has_rates(table) else 0.0
+    """Return the limit at the operating point of some runs or points, or 0."""
+    return OperatingPoint.of(table).p99_limit_ms
+
+
+def _is_finite(value: object) -> bool:
+    return isinstance(value, Real) and not isinstance(value, bool) and math.isfinite(value)

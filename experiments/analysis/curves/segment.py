@@ -11,8 +11,8 @@ import math
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
-from experiments.analysis.estimates.cell import INTERPOLATED_MEASURES, WARNINGS
-from experiments.analysis.estimates.estimate import ENDS
+from experiments.analysis.estimates.cell import WARNINGS
+from experiments.analysis.estimates.estimate import ENDS, INTERPOLATED_MEASURES
 from experiments.analysis.estimates.noise import READING_ERRORS, Noise, with_reach
 from experiments.schema.measures import MEASURES, P99, THROUGHPUT
 from experiments.schema.rows import Point, as_point, cell

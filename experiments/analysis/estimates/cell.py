@@ -14,9 +14,6 @@ WARNED = "\N{DAGGER}"
 WARNINGS = "warnings"
 """An extra column of points: for each measure, the names of the warnings that concern it."""
 
-INTERPOLATED_MEASURES = "interpolated_measures"
-"""An extra column of a curve's reading: the measures that were interpolated, not measured."""
-
 
 class Cell(NamedTuple):
     """A measure of a point."""
@@ -79,5 +76,5 @@ class Cell(NamedTuple):
 
     @property
     def marks(self) -> str:
-        """The marks for its bound and its warnings, if any."""
-        return self.estimate.mark + (WARNED if self.warnings else "")
+        """The marks for interpolation, its bound and its warnings, if any."""
+        return self.estimate.tilde + self.estimate.mark + (WARNED if self.warnings else "")

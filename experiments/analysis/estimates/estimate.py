@@ -29,6 +29,11 @@ AT_MOST = "\N{LESS-THAN OR EQUAL TO}"
 
 BOUND_MARKS: Mapping[Bound, str] = {"at least": AT_LEAST, "at most": AT_MOST}
 
+INTERPOLATED = "~"
+
+INTERPOLATED_MEASURES = "interpolated_measures"
+"""An extra column of a curve's reading: the measures that were interpolated, not measured."""
+
 
 class Estimate(NamedTuple):
     """A median and the ends of its interval, which are equal for a single run."""
@@ -39,6 +44,7 @@ class Estimate(NamedTuple):
     bound: Bound = "exact"
     is_overloaded: bool = False
     """Whether this is a latency that grows with the run length. Then all numbers are nan."""
+    is_interpolated: bool = False
 
     @classmethod
     def of(cls, point: RunOrPoint, measure: str) -> "Estimate":
@@ -46,6 +52,8 @@ class Estimate(NamedTuple):
         if has_no_steady_value(point, measure):
             return cls(math.nan, math.nan, math.nan, is_overloaded=True)
         estimate = cls.stored(point, measure)
+        if INTERPOLATED_MEASURES in point and measure in cell(point, INTERPOLATED_MEASURES):
+            estimate = estimate._replace(is_interpolated=True)
         if measure == THROUGHPUT:
             return estimate._replace(bound="at most") if is_unsustainable(point) else estimate
         is_cut_short = is_lower_bound(point, measure) and not math.isnan(estimate.value)
@@ -85,9 +93,14 @@ class Estimate(NamedTuple):
         return BOUND_MARKS.get(self.bound, "")
 
     @property
+    def tilde(self) -> str:
+        """The sign of an interpolated value, or "". No other mark ever replaces it."""
+        return INTERPOLATED if self.is_interpolated else ""
+
+    @property
     def number(self) -> str:
         """The median alone, with its mark."""
-        return self.mark + format_significant(self.value)
+        return self.mark + self.tilde + format_significant(self.value)
 
     def converted(self, convert: Callable[[float], float]) -> Self:
         """Return the estimate in another unit. `convert` must be increasing."""

@@ -70,7 +70,9 @@ class Ratio(NamedTuple):
         gap_may_close = lower.estimate.may_be_higher or higher.estimate.may_be_lower
         may_change = gap_may_close if as_measured.is_clear else bound != "exact"
         verdict = Verdict.INCONCLUSIVE if may_change else as_measured
-        return cls(cell, base, times._replace(bound=bound), verdict, as_measured)
+        is_interpolated = cell.estimate.is_interpolated or base.estimate.is_interpolated
+        times = times._replace(bound=bound, is_interpolated=is_interpolated)
+        return cls(cell, base, times, verdict, as_measured)
 
     @classmethod
     def if_measured(cls, cell: Cell, base: Cell) -> Self | None:
@@ -109,7 +111,7 @@ class Ratio(NamedTuple):
 
     @property
     def marks(self) -> str:
-        """The marks for its bound, a tie, an inconclusive result and warnings, if any."""
+        """The marks for interpolation, a bound, a tie, an inconclusive result and warnings."""
         if not self.has_number:
             return ""
         signs = {
@@ -117,7 +119,8 @@ class Ratio(NamedTuple):
             INCONCLUSIVE: self.times.bound == "unknown" or self.as_measured is Verdict.INCONCLUSIVE,
             WARNED: bool(self.cell.warnings or self.base.warnings) or self.is_busy,
         }
-        return self.times.mark + "".join(sign for sign, applies in signs.items() if applies)
+        further = "".join(sign for sign, applies in signs.items() if applies)
+        return self.times.tilde + self.times.mark + further
 
 
 def compare(point: RunOrPoint, base: RunOrPoint, measure: str) -> Ratio:

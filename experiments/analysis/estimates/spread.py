@@ -25,7 +25,8 @@ class Spread(NamedTuple):
     @classmethod
     def of(cls, cells: Sequence[Cell]) -> Self | None:
         """Return the spread of the cells that were repeated, or None if none was."""
-        repeated = [each for each in cells if each.point["repeats"] > 1]
+        measured = (each for each in cells if not each.estimate.is_interpolated)
+        repeated = [each for each in measured if each.point["repeats"] > 1]
         if not repeated:
             return None
         are_ranges = [_has_range(each.point) for each in repeated]
@@ -41,8 +42,11 @@ class Spread(NamedTuple):
 def over_repeats(ratio: Ratio) -> Estimate | None:
     """Return a ratio with the kind of interval that its two numbers have.
 
-    Its range covers every pairing of their repeats. Return None for a bound or a single run.
+    Its range covers every pairing of their repeats. Return None for a bound or a single run. An
+    interpolated ratio has its confidence interval instead, if that is wide.
     """
+    if ratio.times.is_interpolated:
+        return ratio.times if ratio.is_wide else None
     point, base = ratio.cell.point, ratio.base.point
     is_repeated = min(point["repeats"], base["repeats"]) > 1
     if not (is_repeated and ratio.has_number and ratio.times.bound == "exact"):

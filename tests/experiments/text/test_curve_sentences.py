@@ -50,7 +50,8 @@ def test_the_rates_that_a_user_gives_do_not_stand_for_the_whole_curve() -> None:
 
 
 def test_a_range_keeps_the_rates_without_a_clear_difference() -> None:
-    assert facts(curves(21, 21.5, 30, 40)) == ["S-Paxos", "100", "270", "240", "270"]
+    assert facts(curves(21, 21.5, 30, 40)) == ["S-Paxos", "240"]
+    assert facts(curves(19.5, 21.5, 30, 40)) == ["S-Paxos", "180", "270", "240"]
 
 
 def test_one_rate_or_another_setting_is_no_curve() -> None:

@@ -7,8 +7,7 @@ from random import Random
 import pytest
 
 from experiments.analysis.curves.curve import Curve
-from experiments.analysis.estimates.cell import INTERPOLATED_MEASURES
-from experiments.analysis.estimates.estimate import Estimate
+from experiments.analysis.estimates.estimate import INTERPOLATED_MEASURES, Estimate
 from experiments.analysis.estimates.noise import Noise
 from experiments.schema.measures import MEDIAN, P99, THROUGHPUT
 from tests.support.curves import curve_of, overloaded_at, point_at

@@ -11,9 +11,10 @@ from experiments.runner.planning.windows import unbatched_capacity_rps
 from experiments.storage import store
 from experiments.suite.run_config import BIN_S
 from tests import released
+from tests.properties.drawn import row
 from tests.support.fake_real_hosts import PEAKS_RPS, served
 from tests.support.fake_reproduction import invoke
-from tests.support.simulated import point, row
+from tests.support.simulated import point
 
 pytestmark = pytest.mark.system
 

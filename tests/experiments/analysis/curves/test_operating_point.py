@@ -1,0 +1,160 @@
+"""A finished result can be read at its peaks, within any p99 limit, or at any rate."""
+
+import math
+
+import pandas as pd
+import pytest
+
+from dashboards.app.figure_table import figure_to_table
+from dashboards.export.tables import latex_with_notes, result_table, to_markdown
+from dashboards.figures import headline
+from experiments.analysis.comparison_table.frame import as_frame
+from experiments.analysis.comparison_table.point_roles import nearest_runs
+from experiments.analysis.curves.operating_point import OperatingPoint
+from experiments.analysis.regressions import Comparison
+from experiments.analysis.sweep import Sweep, tuning_candidates
+from experiments.errors import InputError
+from experiments.text.headline import headline_of
+from tests.experiments.analysis.comparison_table.test_within_limit import curves, within
+from tests.support.facts import facts
+from tests.support.sweeps import at_equal_load, speedup_by_hosts, sweep_of, with_price
+
+PEAK = OperatingPoint()
+LIMIT = OperatingPoint(p99_limit_ms=25)
+RATE = OperatingPoint(rate_rps=150)
+"""Both fall between measured rates of `curves`."""
+
+
+def frame_at(chosen: OperatingPoint, limit_ms: float = 0) -> pd.DataFrame:
+    return as_frame(within(limit_ms).at(chosen).table())
+
+
+def line_of(sweep: Sweep) -> str:
+    return headline_of(sweep, sweep.table()).answer
+
+
+def test_choosing_what_the_suite_asked_changes_nothing() -> None:
+    for limit_ms in 0.0, 25.0, 30.0:
+        chosen = frame_at(OperatingPoint(limit_ms), limit_ms)
+        pd.testing.assert_frame_equal(chosen, as_frame(within(limit_ms).table()))
+
+
+def test_a_suite_with_a_limit_can_be_read_at_its_peaks() -> None:
+    assert list(frame_at(PEAK, 30)["throughput_rps"]) == [300, 600]
+
+
+def test_a_limit_between_distant_rates_is_interpolated_with_an_interval() -> None:
+    jpaxos, spaxos = frame_at(LIMIT).to_dict("records")
+    assert 100 < jpaxos["throughput_rps_low"] < jpaxos["throughput_rps"] < 200
+    assert 270 < spaxos["throughput_rps"] < spaxos["throughput_rps_high"]
+    assert "~" in jpaxos["throughput_rps_marks"]
+    assert "~" in spaxos["vs_protocol_marks"]
+    assert "~" not in spaxos["latency_vs_protocol_marks"]
+
+
+def test_a_limit_between_close_rates_is_measured() -> None:
+    frame = frame_at(OperatingPoint(30))
+    assert list(frame["throughput_rps"]) == [200, 500]
+    assert list(frame["throughput_rps_marks"]) == ["", ""]
+
+
+def test_a_limit_above_the_whole_curve_gives_a_lower_bound() -> None:
+    frame = frame_at(OperatingPoint(1000))
+    assert list(frame["throughput_rps"]) == [270, 520]
+    assert list(frame["throughput_rps_marks"]) == ["≥", "≥"]
+
+
+@pytest.mark.parametrize(("rate_rps", "marks"), [(270, ["", ""]), (200, ["", "~"])])
+def test_a_rate_compares_the_p99_and_marks_only_what_is_interpolated(rate_rps, marks) -> None:
+    frame = frame_at(OperatingPoint(rate_rps=rate_rps))
+    assert frame.attrs["measure"] == "latency_ms_p99"
+    assert list(frame["latency_at_arrival_rate_rps"]) == [rate_rps] * 2
+    assert list(frame["latency_ms_p99_marks"]) == marks
+
+
+@pytest.mark.parametrize(
+    ("rate_rps", "expected"),
+    [
+        (500, ["500", "S-Paxos", "28.8", "JPaxos", "500", "300"]),
+        (50, ["JPaxos", "50", "100", "S-Paxos", "50", "100"]),
+    ],
+)
+def test_the_answer_says_why_a_curve_has_no_latency_at_a_rate(rate_rps, expected) -> None:
+    sweep = within(0).at(OperatingPoint(rate_rps=rate_rps))
+    assert facts(line_of(sweep)) == expected
+    assert math.isnan(as_frame(sweep.table())["latency_ms_p99"][0])
+
+
+@pytest.mark.parametrize(
+    ("chosen", "expected"),
+    [
+        (OperatingPoint(30), ["30", "JPaxos", "200"]),
+        (OperatingPoint(0, 100), ["100", "JPaxos", "12.0"]),
+    ],
+)
+def test_a_single_curve_is_answered_by_its_value(chosen, expected) -> None:
+    sweep = within(0, curves().query("protocol == 'jpaxos'"))
+    assert facts(line_of(sweep.at(chosen))) == expected
+
+
+@pytest.mark.parametrize("chosen", [LIMIT, RATE])
+def test_every_output_marks_an_interpolated_value(chosen: OperatingPoint) -> None:
+    sweep = within(0).at(chosen)
+    bars = headline.latency_at_rate if chosen.rate_rps else lambda p: headline.throughput(None, p)
+    assert line_of(sweep).count("~") == 3
+    assert to_markdown(result_table(sweep.table())).count("~") >= 3
+    assert latex_with_notes(sweep, sweep.table()).count(r"\sim") >= 3
+    assert list(figure_to_table(bars(sweep.points).to_dict())["marks"]) == ["~", "~"]
+    assert any(headline.latency(sweep.points).select_traces({"meta": "interpolated"}))
+
+
+@pytest.mark.parametrize("chosen", [OperatingPoint(20), RATE])
+def test_readings_along_a_setting_form_one_marked_line_per_protocol(chosen) -> None:
+    runs = at_equal_load(
+        sweep_of(speedup_by_hosts, replicas=[3, 5]).assign(throughput_rps=600.0), with_price
+    )
+    points = within(0, runs).at(chosen).points
+    figure = headline.latency(points) if chosen.rate_rps else headline.throughput(None, points)
+    lines = figure.select_traces(lambda line: line.x == (3, 5) and line.meta == ("~", "~"))
+    assert [line.name for line in lines] == ["JPaxos", "S-Paxos"]
+
+
+def test_with_a_limit_the_p99_is_solid_and_the_limit_has_room() -> None:
+    figure = headline.latency(within(0).at(OperatingPoint(100)).points)
+    solid = next(figure.select_traces(lambda line: line.name == "JPaxos" and line.x[0]))
+    assert solid.y == pytest.approx([12, 28.8, 31.2, 60])
+    assert figure.layout.yaxis.range[1] > 125
+
+
+@pytest.mark.parametrize(("chosen", "rates_rps"), [(LIMIT, [200, 500]), (RATE, [100, 100])])
+def test_the_cards_get_the_nearest_measured_runs(chosen, rates_rps) -> None:
+    assert list(nearest_runs(within(0).at(chosen).runs)["arrival_rate_rps"]) == rates_rps
+
+
+def test_no_interpolated_value_decides_compare_or_tune() -> None:
+    before, after = within(25).runs, within(25).runs
+    after.loc[after["arrival_rate_rps"] == 200, "latency_ms_p99"] = 300.0  # Moves the crossing.
+    points = Comparison.of(before, after, 5).points.query("compared == 'throughput_rps'")
+    assert list(points["throughput_rps_a"]) == list(points["throughput_rps_b"])
+    candidates = tuning_candidates(within(0).at(LIMIT).points)
+    assert set(candidates["throughput_rps"]) <= set(curves()["arrival_rate_rps"])
+
+
+@pytest.mark.parametrize(
+    "given",
+    [
+        {"p99_limit_ms": -1},
+        {"p99_limit_ms": math.nan},
+        {"rate_rps": 0},
+        {"rate_rps": "fast"},
+        {"rate_rps": 1, "p99_limit_ms": 1},
+    ],
+)
+def test_a_bad_operating_point_is_refused_by_its_name(given) -> None:
+    with pytest.raises(InputError, match=next(iter(given))):
+        OperatingPoint.given(**given)
+
+
+def test_a_sweep_without_curves_has_no_other_operating_point() -> None:
+    with pytest.raises(InputError, match=r"rate_rps.*auto"):
+        Sweep(sweep_of()).at(RATE)
