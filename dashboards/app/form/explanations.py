@@ -177,8 +177,8 @@ def notes(origin: Origin, result: Review) -> Iterator[str]:
             yield f"The sweep keeps {key} = {value} from {origin.name}."
     if suite.reference_rate_rps and size.has_automatic_rates(suite):
         yield (
-            f"Latency is compared at {with_unit(RATE, suite.reference_rate_rps)}, as in the "
-            f"sweep {origin.name}, unless that exceeds half the lowest peak."
+            f"Latency is compared at {with_unit(RATE, suite.reference_rate_rps)}, unless that "
+            "exceeds half the lowest peak."
         )
     for key in sorted(loads.unused_keys(result.load)):
         if any(key in origin.suite.cases[name] for name in suite.cases):

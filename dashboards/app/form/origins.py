@@ -84,12 +84,14 @@ class Origin(NamedTuple):
         Raise InputError.
         """
         suite = replace(self.suite, load="") if self._loses_automatic_load(changes) else self.suite
-        if LOAD in changes:
-            suite = replace(suite, load=check_top_level_value(LOAD, changes[LOAD]))
+        top_level = [key for key in (LOAD, REFERENCE_RATE) if key in changes]
+        suite = replace(
+            suite, **{key: check_top_level_value(key, changes[key]) for key in top_level}
+        )
         if replaced_load_key(changes) == CLIENTS:
             suite = suite.without(CLIENTS)
         for key, entry in changes.items():
-            if key == LOAD:
+            if key in top_level:
                 continue
             if key not in FIELDS:
                 raise InputError(f"{key!r}: no such setting{meant_setting(key, FIELDS)}")

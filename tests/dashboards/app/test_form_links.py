@@ -68,7 +68,12 @@ def test_a_rerun_keeps_the_reference_rate_and_says_so(results: ResultIndex) -> N
     rerun = opened(results, "?folder=hosts&request_bytes=100")
     assert ready_to_start(rerun)[0].reference_rate_rps == rate_rps
     notes = explanations.notes(origins.stored(results.path("hosts"), "hosts"), rerun)
-    assert f"{rate_rps:g} requests/s, as in the sweep hosts" in " ".join(notes)
+    assert f"{rate_rps:g} requests/s" in " ".join(notes)
+
+
+def test_the_fix_of_a_busy_price_lowers_the_reference_rate(results: ResultIndex) -> None:
+    query = form_links.FormQuery(folder="hosts", changes={"reference_rate_rps": "33"})
+    assert query.origin(results).suite.reference_rate_rps == 33
 
 
 def test_a_folder_with_automatic_load_can_be_continued_and_resumed(results: ResultIndex) -> None:

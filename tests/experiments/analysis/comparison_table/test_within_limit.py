@@ -9,29 +9,10 @@ from dashboards.export.tables import result_table, to_markdown
 from dashboards.figures import headline, tuning
 from experiments.analysis.comparison_table.frame import as_frame
 from experiments.analysis.regressions import Comparison
-from experiments.analysis.sweep import Sweep
-from experiments.schema import suite_order
 from experiments.text.headline import headline_of
+from tests.support.curves import curves, within
 from tests.support.results.table_texts import printed
 from tests.support.sweeps import at_equal_load, speedup_by_hosts, sweep_of
-
-MEDIANS_MS = {
-    "jpaxos": {100: 10.0, 200: 24.0, 208: 26.0, 270: 50.0},
-    "spaxos": {100: 15.0, 270: 18.0, 500: 24.0, 520: 26.0},
-}
-"""Each p99 is 1.2 times its median. The peaks are 300 and 600 requests/s."""
-
-
-def curves() -> pd.DataFrame:
-    runs = at_equal_load(sweep_of(speedup_by_hosts), lambda protocol, **_: MEDIANS_MS[protocol])
-    runs.loc[runs["peak_role"] == "rate", "throughput_rps"] *= 1.01  # Arrivals are random.
-    return runs
-
-
-def within(limit_ms: float, runs: pd.DataFrame | None = None) -> Sweep:
-    runs = curves() if runs is None else runs
-    suite_order.remember(runs, {"load": "auto", "p99_limit_ms": limit_ms})
-    return Sweep(runs)
 
 
 def test_the_table_has_the_offered_rates_beside_the_peaks() -> None:

@@ -15,7 +15,7 @@ from experiments.analysis.regressions import Comparison
 from experiments.analysis.sweep import Sweep, tuning_candidates
 from experiments.errors import InputError
 from experiments.text.headline import headline_of
-from tests.experiments.analysis.comparison_table.test_within_limit import curves, within
+from tests.support.curves import curves, within
 from tests.support.facts import facts
 from tests.support.sweeps import at_equal_load, speedup_by_hosts, sweep_of, with_price
 
