@@ -90,7 +90,7 @@ def rates(runs: pd.DataFrame) -> Iterator[str]:
     elif limit_ms := p99_limit_ms(runs):
         yield (
             f"We report the highest request rate with a p99 latency of at most {limit_ms:,g} ms, "
-            f"found by bisection to {RESOLUTION - 1:.0%}."
+            f"found to within {RESOLUTION - 1:.0%}."
         )
 
 

@@ -1,5 +1,7 @@
 """`paxoscope run --dry-run` lists the points and their plans, and neither runs nor writes."""
 
+import re
+import shlex
 from pathlib import Path
 
 import pytest
@@ -16,6 +18,7 @@ from experiments.storage.store import ResultsWriter
 from experiments.suite import expand, load_suite
 from experiments.suite.overrides import from_texts
 from tests.support.fake_backend import FakeBackend
+from tests.support.fake_reproduction import invoke
 
 SMALL = ["backend=simulation", "protocol=jpaxos", "warmup_s=0.1", "duration_s=0.2"]
 SMALL += ["request_bytes=8000"]
@@ -118,3 +121,11 @@ def test_a_slower_machine_expects_simulations_to_take_longer(
 
     assert total_s(3, *SMALL) == pytest.approx(3 * total_s(1, *SMALL))
     assert total_s(3) - total_s(1) == pytest.approx(2 * time_estimate.RAY_START_S)
+
+
+@pytest.mark.parametrize(("repeats", "has_advice"), [(1, False), (400, True)])
+def test_only_a_long_sweep_gets_options_that_shorten_it(repeats, has_advice) -> None:
+    command = ["run", "demo", "--dry-run", "--set", f"repeats={repeats}"]
+    options = re.findall(r": (--set .*)", invoke(*command).stdout)
+    assert bool(options) == has_advice
+    assert all(invoke(*command, *shlex.split(option)).exit_code == 0 for option in options)
