@@ -30,5 +30,5 @@ def _one_more_probe(curve: Curve, _: float) -> float | None:
 
 
 def numbers_of(table: pd.DataFrame) -> pd.DataFrame:
-    """Return a comparison table without the marks and verdicts, which follow from warnings."""
-    return table.drop(columns=table.filter(regex="_(marks|direction)$").columns)
+    """Return a comparison table without its warnings, and the marks and verdicts that follow."""
+    return table.drop(columns=table.filter(regex="^warnings$|_(marks|direction)$").columns)

@@ -14,7 +14,7 @@ the folder has no answer. So a sweep resumes in the same way, whichever release 
 import math
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
-from functools import lru_cache, partial
+from functools import cached_property, lru_cache, partial
 from itertools import chain
 from operator import itemgetter
 
@@ -71,6 +71,8 @@ class Search:
         """Record the result of the `next` trial."""
         assert self.next is not None
         self.trials.append((self.next.config, row))
+        for cached in ("peak", "peak_rps"):
+            self.__dict__.pop(cached, None)
         self._plan_next_trial()
 
     def _plan_next_trial(self) -> None:
@@ -87,7 +89,7 @@ class Search:
         """Whether the planner knows neither the limits of its hosts nor their costs."""
         return self._settings.is_on_real_hosts
 
-    @property
+    @cached_property
     def peak(self) -> RunConfig:
         """The settings of the peak: the stored ones, or else those of the best trial so far."""
         return self._answer(self._chosen) if self.trials else self._chosen
@@ -100,7 +102,7 @@ class Search:
             return self.next.config
         return self._settings.chosen(self.trials, is_precise=self._suite.precision > 0)
 
-    @property
+    @cached_property
     def peak_rps(self) -> float:
         """The throughput of the earliest run at the peak, or else of the best trial; maybe nan.
 

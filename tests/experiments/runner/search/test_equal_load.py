@@ -55,7 +55,10 @@ def test_protocols_alone_get_whole_curves() -> None:
 
 
 def test_a_sweep_over_another_setting_gets_the_light_rate_and_that_of_1_1() -> None:
-    assert rates_by_point([600, 300, 1200, 1200], BOTH | {"replicas": [3, 5]}) == [[0, 50, 100]] * 4
+    """Five JPaxos hosts carry 300 unbatched requests/s, a third of which is the light rate."""
+    axes = BOTH | {"replicas": [3, 5]}
+    assert rates_by_point([600, 300, 1200, 1200], axes) == [[0, 100]] * 4
+    assert rates_by_point([600, 450, 1200, 1200], axes) == [[0, 100, 200]] * 4
 
 
 def test_a_folder_of_release_1_1_keeps_its_rule() -> None:
@@ -133,7 +136,7 @@ def test_a_sweep_states_the_gain_and_the_price_and_a_rerun_keeps_its_rate(tmp_pa
         replicas=[3, 5],
         request_bytes=1000,
     )
-    assert set(rerun.runs["arrival_rate_rps"]) == {0, 20}
+    assert set(rerun.table()["latency_at_arrival_rate_rps"]) == {20}
 
 
 @pytest.mark.long

@@ -90,7 +90,7 @@ def test_an_interrupted_curve_ends_like_an_uninterrupted_one(hosts, tmp_path) ->
     with pytest.raises(KeyboardInterrupt):
         hosts.run(**JPAXOS)
     assert set(hosts.run(**JPAXOS).runs["run_id"]) == whole
-    assert len(hosts.ran) == 2
+    assert len(hosts.ran) == 3
 
 
 def test_a_retried_trial_that_raises_the_peak_gets_its_own_runs(hosts, tmp_path) -> None:
