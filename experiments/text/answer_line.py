@@ -115,8 +115,8 @@ class _Writer:
         row, ratio = other
         aside = _aside(self._evidence(ratio))
         if isinstance(form, Cost):
-            is_ratio = ratio.cell.measure == THROUGHPUT
-            change = self._ratio(ratio) if is_ratio else self._difference(ratio, has_sign=True)
+            difference = self._difference(ratio, has_sign=True)
+            change = self._ratio(ratio) if _is_in_ratios(form) else difference
             return f"; going to {self._again(row)} gives {change}{aside}"
         verb = "reaches" if self._measure == THROUGHPUT else "has"
         text = f"; {self._protocol(row)} {verb} {self._ratio(ratio)}{aside}"
@@ -150,7 +150,7 @@ class _Writer:
             step = self._change
         if form.is_tie:
             return f"{step} keeps the {name} within {TIE_SHARE:.0%}"
-        if ratio.cell.measure == THROUGHPUT:
+        if _is_in_ratios(form):
             first, *others = (self._ratio(each.ratio) for each in form.changes)
             return f"{step} gives {self._by_protocol(form, [f'{first} the {name}', *others])}"
         has_sign = any(each.ratio.difference < 0 for each in form.changes)
@@ -201,7 +201,8 @@ class _Writer:
     def _difference(self, ratio: Ratio, *, has_sign: bool) -> str:
         """Return how far a number exceeds its base. A bound on the ratio carries over."""
         sign = "\N{MINUS SIGN}" if ratio.difference < 0 else "+"
-        number = f"{sign if has_sign else ''}{format_three_digits(abs(ratio.difference))}"
+        digits = format_three_digits(abs(ratio.difference))
+        number = f"{ratio.times.tilde}{sign if has_sign else ''}{digits}"
         mark = self._marking.in_sentence(ratio).replace(TIE, "")
         return marked(f"{number} {MEASURES[ratio.cell.measure].unit}", mark)
 
@@ -240,6 +241,12 @@ class _Writer:
 
     def _at(self, row: Row) -> str:
         return self.where(self._subject, row.settings[self._subject])
+
+
+def _is_in_ratios(form: Cost) -> bool:
+    """Return whether a cost is stated as ratios. A clear change of a time is a difference."""
+    ratios = [each.ratio for each in form.changes]
+    return ratios[0].cell.measure == THROUGHPUT or not any(r.verdict.is_clear for r in ratios)
 
 
 def _aside(parts: Iterable[str]) -> str:

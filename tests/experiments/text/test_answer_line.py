@@ -68,6 +68,12 @@ def test_one_protocol_with_an_inconclusive_change_has_an_answer() -> None:
     assert {"1.20", "120", "100"} <= set(numbers(line_of(runs)))
 
 
+def test_an_inconclusive_change_of_the_downtime_is_a_ratio_like_its_interval() -> None:
+    runs = sweep_of(protocol=["raft"], window=[1, 2])
+    runs = runs.assign(faults="1 kill host leader", unavailability_s=[2.0, 2.4])
+    assert {"1.20", "2.40", "2.00"} <= set(numbers(line_of(runs)))
+
+
 def test_an_unsustainable_value_stays_out() -> None:
     runs = sweep_of().assign(throughput_rps=[100.0, 120.0], limited_by=["CPU", "lagging follower"])
     assert line_of(runs) == ""

@@ -13,6 +13,7 @@ from experiments.analysis.comparison_table.point_roles import nearest_runs
 from experiments.analysis.curves.operating_point import OperatingPoint
 from experiments.analysis.regressions import Comparison
 from experiments.analysis.sweep import Sweep, tuning_candidates
+from experiments.analysis.sweep_pair import Side, SweepPair
 from experiments.errors import InputError
 from experiments.text.headline import headline_of
 from tests.support.curves import curves, within
@@ -117,6 +118,13 @@ def test_readings_along_a_setting_form_one_marked_line_per_protocol(chosen) -> N
     figure = headline.latency(points) if chosen.rate_rps else headline.throughput(None, points)
     lines = figure.select_traces(lambda line: line.x == (3, 5) and line.meta == ("~", "~"))
     assert [line.name for line in lines] == ["JPaxos", "S-Paxos"]
+
+
+def test_a_difference_of_interpolated_latencies_is_marked() -> None:
+    slower = curves()
+    slower["latency_ms_p99"] *= 10
+    pair = SweepPair(Side("before", within(0)), Side("after", within(0, slower)))
+    assert line_of(pair.sweep.at(RATE)).count("~") == 2
 
 
 def test_with_a_limit_the_p99_is_solid_and_the_limit_has_room() -> None:
