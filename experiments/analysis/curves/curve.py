@@ -128,10 +128,15 @@ class Curve:
         """
         surely = [each for each in met if Estimate.of(each, P99).high <= limit_ms]
         maybe = [each for each in self.sustained if Estimate.of(each, P99).low <= limit_ms]
-        ends = met[-1], (surely or self.sustained[:1])[-1], maybe[-1]
+        ends = met[-1], (surely or [self._fastest(met[-1])])[-1], maybe[-1]
         errors = {THROUGHPUT: self._rate_error(met[-1], limit_ms)}
         rates = measure_columns(THROUGHPUT, *map(_rate_rps, ends))
         return as_point({**met[-1], **rates, READING_ERRORS: errors})
+
+    def _fastest(self, highest: Point) -> Point:
+        """Return the point with the lowest p99 up to a rate. With a batch delay, it is no end."""
+        points = (each for each in self.sustained if each[OFFERED] <= highest[OFFERED])
+        return min(points, key=lambda each: Estimate.of(each, P99).value)
 
     def _crossing(self, limit_ms: float) -> Point:
         """Return the interpolated point at which the p99 last rises above a limit."""
@@ -151,11 +156,11 @@ class Curve:
         return max(math.log(high_rps / low_rps) / 2, of_arrivals)
 
     def _crossing_rps(self, limit_ms: float) -> float:
-        """Return where the p99 last rises above a limit, or else the nearer end of the curve."""
+        """Return where the p99 last rises above a limit, or else the rate that comes nearest."""
         steady = list(filter(_is_steady, self.sustained)) or self.sustained
         met = [index for index, each in enumerate(steady) if cell(each, P99) <= limit_ms]
         if not met:
-            return steady[0][OFFERED]
+            return self._fastest(steady[-1])[OFFERED]
         if met[-1] == len(steady) - 1:
             return steady[-1][OFFERED]
         return Segment(steady[met[-1]], steady[met[-1] + 1], self.peak_rps).crossing_rps(limit_ms)

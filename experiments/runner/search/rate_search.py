@@ -70,11 +70,12 @@ def _next_rate_rps(curve: Curve, limit_ms: float) -> float | None:
         return None
     if not bracket.met:
         return _towards_lower_p99_rps(curve)
-    expected_rps = bracket.crossing_rps or _halfway_rps(bracket.met_rps, bracket.missed_rps)
-    # A probe that is one step from an end finishes the search if it falls on the other side, so no
-    # probe goes closer. Between ends that are under two steps apart, it finishes it either way.
-    low_rps, high_rps = sorted((bracket.met_rps * _STEP, bracket.missed_rps / _STEP))
-    return round_significant(min(max(expected_rps, low_rps), high_rps), 3)
+    met_rps, missed_rps = bracket.met_rps, bracket.missed_rps
+    if missed_rps <= RESOLUTION**2 * met_rps:  # The middle ends the search, whatever its p99.
+        return round_significant(math.sqrt(met_rps * missed_rps), 3)
+    # A probe one step from an end finishes the search if it lands on the far side. None goes closer.
+    expected_rps = bracket.crossing_rps or _halfway_rps(met_rps, missed_rps)
+    return round_significant(min(max(expected_rps, met_rps * _STEP), missed_rps / _STEP), 3)
 
 
 def _towards_lower_p99_rps(curve: Curve) -> float | None:
