@@ -188,6 +188,8 @@ def _forms(table: ComparisonTable) -> Sequence[Callable[[_Section], Form | None]
     unclear = _unclear_speedup if len(table.contenders) > 1 else _unclear_cost
     if subject and all(is_quantity(subject, value) for value in table.values(subject)):
         return _lead, _speedup, _enough, _cost, unclear
+    if table.has_rates:  # An automatic load asks for the gain and its price.
+        return _speedup, _cost, unclear
     return _cost, _speedup, unclear
 
 

@@ -73,7 +73,7 @@ def _next_rate_rps(curve: Curve, limit_ms: float) -> float | None:
     met_rps, missed_rps = bracket.met_rps, bracket.missed_rps
     if missed_rps <= RESOLUTION**2 * met_rps:  # The middle ends the search, whatever its p99.
         return round_significant(math.sqrt(met_rps * missed_rps), 3)
-    # A probe one step from an end finishes the search if it lands on the far side. None goes closer.
+    # Keep one step from both ends: a probe there that falls on the far side ends the search.
     expected_rps = bracket.crossing_rps or _halfway_rps(met_rps, missed_rps)
     return round_significant(min(max(expected_rps, met_rps * _STEP), missed_rps / _STEP), 3)
 

@@ -137,3 +137,10 @@ def test_a_lower_bound_carries_over_to_an_interpolated_value() -> None:
     curve = Curve([point_at(100, 10), point_at(500, 50, lower_bound_percentile=99.0)])
     bounds = [Estimate.of(curve.at(150), measure).bound for measure in (MEDIAN, P99)]
     assert bounds == ["exact", "at least"]
+
+
+def test_the_interval_of_a_limit_that_only_high_rates_meet_stays_among_them() -> None:
+    curve = curve_of({6: 114.0, 100: 89.0, 204: 56.7, 216: 59.9, 226: 61.0, 272: 90.6}, 308.0)
+    estimate = Estimate.of(curve.within(60).met, THROUGHPUT)
+    assert 204 <= estimate.low <= estimate.value == 216
+    assert Noise.of(curve.within(60).met, THROUGHPUT).standard_error < 0.2
