@@ -41,6 +41,8 @@ _WHO = "|".join(PROTOCOLS)
 _WHAT = "|".join(MEASURES)
 _NUMBER = r"(?:[≥≤≈] )*[+\N{MINUS SIGN}]?[\d,]*\d(?:\.\d+)?(?:\N{MULTIPLICATION SIGN}| m?s)?[?†]*"
 _END = rf"({_NUMBER})(?: \((.*?)\))?"
+_VALUES = rf"({_NUMBER}) vs\. ({_NUMBER})(?: requests/s)?"
+_EVIDENCE = rf" \({_VALUES}(?:; 95% CI [^)]*)?\)|: {_VALUES}"
 _RANGE = (
     rf"(?:\D*(\d+) .*combinations.?, )?({_WHO}) reaches (?:between )?{_END}(?: and {_END})? "
     rf"the throughput of ({_WHO}) at \d+ clients"
@@ -58,6 +60,7 @@ class Reader:
     def read(self, line: str) -> str:
         """Check a line, and return the name of its form."""
         line = line.replace("\N{NO-BREAK SPACE}", " ").removesuffix(".")
+        line, _, alternative = self.without_evidence(line).partition("; ")
         if match := re.fullmatch(_RANGE, line):
             self.range(*match.groups(""))
             return "range"
@@ -79,7 +82,28 @@ class Reader:
         }
         ((check, match),) = [(f, m) for form, f in forms.items() if (m := re.fullmatch(form, line))]
         check(*match.groups(""))
+        assert bool(alternative) <= (len(self.table) == 3)
+        if alternative:
+            self.alternative(alternative, match)
         return check.__name__
+
+    def without_evidence(self, line: str) -> str:
+        """Check the two values that follow each inconclusive ratio, and remove them."""
+        pairs = [[*filter(None, each)] for each in re.findall(_EVIDENCE, line)]
+        assert len(pairs) >= line.count("?")
+        values = self.by_load[list(MEASURES.values())].stack().dropna()
+        for text in (text for pair in pairs for text in pair):
+            assert any(shows(text.lstrip("≥≤ "), value) for value in values)
+        return re.sub(_EVIDENCE, "", line)
+
+    def alternative(self, clause: str, named: re.Match[str]) -> None:
+        """Check the clause about the third row, whose measure and base the form has named."""
+        if cost := re.fullmatch(rf"going to (.*) gives ({_NUMBER})", clause):
+            (what,) = re.findall(f"the ({_WHAT})", named[4])
+            self.cost(named[1], cost[1], named[3], f"{cost[2]} the {what}")
+        else:
+            who, _, times = clause.split(" ", 2)
+            self.gain(who, times, named[3], named[4], "")
 
     def gain(self, who: str, times: str, what: str, base: str, at: str, *other_end: str) -> None:
         assert (MEASURES[what], PROTOCOLS[base]) == (self.measure, self.baseline)
@@ -91,13 +115,15 @@ class Reader:
             marks = row["vs_protocol_marks"]  # A tag may stand in for the dagger.
             assert "".join(marks_of(text)) in map(most_serious, (marks, marks.strip("†")))
             stated.add(row["vs_protocol_direction"])
-        assert "open" not in stated
         assert {*self.curve(who)["vs_protocol_direction"]} & {"better", "worse"} <= stated
 
     def range(self, cells: str, who: str, *rest: str) -> None:
         low, low_place, high, high_place, base = rest
         assert PROTOCOLS[base] == self.baseline
-        rows = self.curve(who).query("vs_protocol_direction != 'open'")
+        are_bounds = [
+            self.curve(each)["throughput_rps_marks"].str.contains("≥") for each in (who, base)
+        ]
+        rows = self.curve(who)[~(are_bounds[0].to_numpy() & are_bounds[1].to_numpy())]
         assert len(rows) == int(cells or len(self.curve(who)))
         for text, place, end in ((low, low_place, "idxmin"), (high or low, high_place, "idxmax")):
             row = rows.loc[rows["vs_protocol"].agg(end)]
@@ -161,7 +187,11 @@ def marks_of(text: str) -> set[str]:
 
 
 def assert_shows(text: str, value: float) -> None:
-    """Assert that a text is a value, rounded to its last digit, or to two or three digits."""
+    assert shows(text, value), (text, value)
+
+
+def shows(text: str, value: float) -> bool:
+    """Return whether a text is a value, rounded to its last digit, or to two or three digits."""
     plain = text.replace("\N{MINUS SIGN}", "-").replace(",", "")
     digits = re.findall(r"-?[\d.]+", plain)[0]
     whole, _, decimals = digits.lstrip("-").partition(".")
@@ -170,7 +200,7 @@ def assert_shows(text: str, value: float) -> None:
     excess = (float(digits) - value) / 10.0**last_place
     if significant == 2 and text[0] in "≥≤":  # It is rounded to its safe side.
         excess += 0.5 if text[0] == "≥" else -0.5
-    assert abs(excess) <= 0.501
+    return abs(excess) <= 0.501
 
 
 def drawn_axes(draw: Draw, values_max: int) -> dict[str, list[Any]]:
