@@ -270,7 +270,7 @@ def test_the_report_is_written_and_its_path_printed(bench: Bench) -> None:
     result = _invoke("run", str(bench.suite), "--out", str(bench.out))
     answer, path = result.stdout.splitlines()[-2:]
     assert "on Ray" in result.stdout
-    assert "1,000" not in answer, "neither has reached its peak"
+    assert "?" in answer, "single runs on Ray cannot show a tie"
     assert path == f"report: {bench.out / 'report.html'}"
     again = _invoke("report", str(bench.out))
     assert again.stdout == f"report: {bench.out / 'report.html'}\n"
