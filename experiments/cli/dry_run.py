@@ -3,12 +3,15 @@
 import shlex
 import sys
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from pathlib import Path
 
+import msgspec
 from msgspec.structs import asdict, replace
 from rich.text import Text
 
 from actors.notation.formatting import counted, format_duration, format_value, round_significant
+from experiments.errors import InputError
 from experiments.runner.backends import check_runs
 from experiments.runner.planning import simulation_cost
 from experiments.runner.planning.windows import with_planned_windows
@@ -16,9 +19,9 @@ from experiments.runner.progress.machine_pace import slowness
 from experiments.runner.progress.suite_estimate import forecast_of
 from experiments.runner.progress.time_estimate import Pace, RunKind, still_progress
 from experiments.runner.suite_run import simulations_at_once
-from experiments.schema.peak_roles import TRIAL
+from experiments.schema.peak_roles import RATE, TRIAL
 from experiments.schema.rows import as_run
-from experiments.suite import Suite, describe_point
+from experiments.suite import RunSpec, Suite, describe_point, parse
 from experiments.suite.expansion import DEFAULT_POINT_KEYS
 from experiments.suite.run_config import RunConfig
 from experiments.terminal import Terminal, numbers, titled_table
@@ -53,33 +56,48 @@ def print_plan(
     total = progress.summary if runs else "all runs are finished"
     console.print(Text(f"{suite.name}: {total}", "bold"), soft_wrap=True)
     if progress.remaining_s() > LONG_SWEEP_S:
-        console.print("To shorten it:")
-        for way in _ways_to_shrink(suite):
-            console.print(Text(f"  {way}"), soft_wrap=True)
+        _print_shorter_sweeps(console, suite, runs, simulations_at_once(parallel, address))
 
 
-def _ways_to_shrink(suite: Suite) -> Iterator[str]:
-    """Yield the changes that would make a long sweep shorter, each with its option."""
-    if suite.load and not suite.p99_limit_ms and suite.chooses_rates(next(iter(suite.cases), "")):
-        yield "measure latency at one low rate: --set arrival_rate_rps=100"
+def _print_shorter_sweeps(
+    console: Terminal, suite: Suite, runs: Sequence[RunSpec], at_once: int
+) -> None:
+    """Print the options that would save at least a third of a new folder's time."""
+
+    def expected_s(each: Suite) -> float:
+        return still_progress(forecast_of(each), at_once).remaining_s()
+
+    whole_s, lines = expected_s(suite), []
+    for what, setting in _ways_to_shrink(suite, runs):
+        with suppress(InputError):  # Such as a run that is too short for its faults.
+            shorter_s = expected_s(parse(msgspec.to_builtins(suite), [setting]))
+            if shorter_s < 2 / 3 * whole_s:
+                time = format_duration(shorter_s)
+                lines.append(f"  {what}, about {time}: --set {shlex.quote(setting)}")
+    if lines:
+        console.print(Text("\n".join(["To shorten it:", *lines])), soft_wrap=True)
+
+
+def _ways_to_shrink(suite: Suite, runs: Sequence[RunSpec]) -> Iterator[tuple[str, str]]:
+    """Yield changes that may make a sweep shorter, each with its `--set`."""
+    rates_rps = [run.config.arrival_rate_rps for run in runs if run.config.peak_role == RATE]
+    if rates_rps:
+        yield "only one request rate", f"arrival_rate_rps={min(rates_rps):g}"
     if suite.p99_limit_ms:
-        yield "compare the peaks, without a limit: --set p99_limit_ms=0"
-    if suite.peak and suite.loads_below_peak:
-        yield "measure only the peaks: --set loads_below_peak=0"
+        yield "no latency limit", "p99_limit_ms=0"
+    if suite.peak:
+        yield "only the peaks", "loads_below_peak=0"
     if suite.precision:
-        yield "do without a precision: --set precision=0"
+        yield "no precision", "precision=0"
     if suite.repeats > 1:
-        yield "run each point once: --set repeats=1"
-    axes = {key: values for key, values in suite.axes.items() if key != "protocol"}
-    axes |= {"case": list(suite.cases)}
-    if len(values := axes[key := max(axes, key=lambda key: len(axes[key]))]) > 1:
-        yield f"start with one value: --set {shlex.quote(f'{key}={values[0]}')}"
-    points = list(suite.points())
-    if suite.searches_peaks and any(point.backend == "simulation" for point in points):
-        larger_bytes = 4 * max(point.request_bytes for point in points)
-        yield f"simulate fewer, larger requests: --set request_bytes={larger_bytes}"
-    elif any(point.run_length == "fixed" and not point.faults for point in points):
-        yield "shorten the runs: --set duration_s=1"
+        yield "one run per point", "repeats=1"
+    for key, values in {**suite.axes, "case": list(suite.cases)}.items():
+        if len(values) > 1 and key != "protocol":
+            yield "one value", f"{key}={values[0]}"
+    if not suite.searches_peaks:
+        yield "shorter runs", "duration_s=1"
+    elif "request_bytes" not in suite.axes:
+        yield "fewer, larger requests", f"request_bytes={4 * runs[0].config.request_bytes}"
 
 
 def _print_points(console: Terminal, suite: Suite, points: Sequence[RunConfig]) -> None:

@@ -22,6 +22,7 @@ from experiments.runner.planning.method import Method
 from experiments.runner.planning.sizing import Sizing
 from experiments.schema.validity import is_valid
 from experiments.storage import store
+from experiments.storage.completeness import is_finished
 from experiments.storage.notes import update_notes
 from experiments.storage.table_files import ResultsError
 from experiments.suite import Suite
@@ -80,9 +81,11 @@ def prepare_sweep(
     if isinstance(source, str) and Path(source).name == store.SUITE_FILE:
         runs_file = expand_home(source).with_name(store.RUNS_FILE)
         origin = runs_file.parent if runs_file.is_file() else None
-    if origin and suite.load and "reference_rate_rps" not in overrides:
-        suite = _with_rate_of(origin, suite)
     folder = out or suite.default_folder
+    # An interrupted sweep may yet lower its reference rate, so resuming it must not fix that rate.
+    is_resumed = origin and origin.resolve() == folder.resolve() and not is_finished(folder)
+    if origin and suite.load and "reference_rate_rps" not in overrides and not is_resumed:
+        suite = _with_rate_of(origin, suite)
     sweep = PreparedSweep(_with_defaults_of(folder, suite), folder, origin)
     if console:
         for note in _notes(suite, sweep, reasons):

@@ -14,6 +14,7 @@ import pandas as pd
 
 from experiments.schema.points import CHOSEN, FOLDER
 from experiments.suite.definition import PERCENTILE_COLUMNS
+from experiments.suite.revisions import revision_of
 from experiments.suite.run_config import RunConfig
 
 _ORDER = "suite_order"
@@ -40,6 +41,7 @@ class _Listed(msgspec.Struct):
     reference_rate_rps: float = 0.0
     p99_limit_ms: float = 0.0
     fills_link: bool = False
+    revision: int = 0
 
 
 class Named(NamedTuple):
@@ -60,6 +62,7 @@ class Named(NamedTuple):
     p99_limit_ms: float = 0.0
     stored_rate_rps: float = 0.0
     """The reference rate that the runner has chosen for the folder, or 0."""
+    prices_at_light_load: bool = False
 
     @property
     def order(self) -> tuple[str, ...]:
@@ -79,9 +82,9 @@ def remember(table: pd.DataFrame, suite: Mapping[str, Any], stored_rate_rps: flo
     of_cases = (case.get("arrival_rate_rps") for case in listed.cases.values())
     gives_rates = any([_first_rate_rps(listed), *of_cases]) and not listed.p99_limit_ms
     named = Named(tuple(listed.axes), *shown, *loads, listed.fills_link, gives_rates)
-    _attach(
-        table, named._replace(p99_limit_ms=listed.p99_limit_ms, stored_rate_rps=stored_rate_rps)
-    )
+    is_light = revision_of(listed.revision).prices_at_light_load
+    named = named._replace(stored_rate_rps=stored_rate_rps, prices_at_light_load=is_light)
+    _attach(table, named._replace(p99_limit_ms=listed.p99_limit_ms))
 
 
 def _attach(table: pd.DataFrame, named: Named) -> None:

@@ -73,8 +73,10 @@ class Settled(msgspec.Struct, frozen=True):
     """What the last finished suite asked for."""
     loads_by_peak: dict[str, tuple[float, ...]] = {}
     """That suite's ascending client counts or rates, by the id of the first run at their peak."""
+    final_reference_rps: float = 0.0
+    """That suite's reference rate; 0 if it gave its rates, or is of an earlier release."""
     reference_rate_rps: float = 0.0
-    """The rate at which the price is read. It is stored as soon as it is chosen; 0 = none."""
+    """The reference rate of the folder's current suite, which may be unfinished. Readers use it."""
 
     def after(self, suite: Suite, table: pd.DataFrame, run_ids: Collection[str]) -> Self:
         """Return the record after a suite has tried its runs, `run_ids`. `table` has all runs."""
@@ -86,6 +88,7 @@ class Settled(msgspec.Struct, frozen=True):
             precise_run_ids=self.precise_run_ids | (final_ids if suite.precision else set()),
             asked=self.asked if self._is_asked_by(suite) else AskedLoads.of(suite),
             loads_by_peak=_loads_by_peak(rows),
+            final_reference_rps=self.reference_rate_rps,
         )
 
     def continued_by(self, suite: Suite) -> Self:
@@ -98,7 +101,10 @@ class Settled(msgspec.Struct, frozen=True):
         A rerun sets `reference_rate_rps` to the rate that the folder has. That is no change.
         """
         asked = AskedLoads.of(suite)
-        if asked.reference_rate_rps in chain(*self.loads_by_peak.values()):
+        rates_rps = [self.final_reference_rps]
+        if not self.final_reference_rps:  # Any rate of an earlier release may be its reference.
+            rates_rps = list(chain(*self.loads_by_peak.values()))
+        if asked.reference_rate_rps in rates_rps:
             asked = replace(asked, reference_rate_rps=self.asked.reference_rate_rps)
         return asked == self.asked
 
@@ -109,12 +115,12 @@ NOTHING_SETTLED = Settled()
 def of_earlier_release(
     suite: Suite, table: pd.DataFrame, answers: pd.DataFrame, of_suite: pd.DataFrame
 ) -> Settled:
-    """Derive the record of a folder that is not marked as unfinished.
+    """Derive the record of a folder that has no `.unfinished` file.
 
     `table` has all its runs, `answers` the latest attempt at each question, and `of_suite` those
     that readers show for its suite. Among these, a point with too few repeats is left over from an
-    earlier suite. A release without the mark may have been interrupted among its lower loads, so
-    those are counted anew.
+    earlier suite. The first releases wrote no `.unfinished`, and may have been interrupted among
+    their lower loads, so those are not final.
     """
     repeats = of_suite["run_id"].groupby(point_numbers(of_suite)).transform("size")
     has_mark = of_suite["revision"].map(lambda number: revision_of(number).marks_unfinished)

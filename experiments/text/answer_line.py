@@ -211,10 +211,10 @@ class _Writer:
         return measure_name(self._measure)
 
     def _evidence(self, ratio: Ratio) -> list[str]:
-        """Return both values of a ratio and any wide interval, unless the ratio says enough.
+        """Return both values of a ratio, and its interval if that is wide.
 
-        It does not if it is inconclusive, or if the question is what each protocol gets within a
-        limit or at a rate.
+        They are needed if the ratio is inconclusive, or if the user asks what each protocol gets
+        within a limit or at a rate. Otherwise the ratio alone answers, and the list is empty.
         """
         is_asked = not (self._table.operating_point.is_peak or self._table.keys)
         if not (is_asked or ratio.verdict is Verdict.INCONCLUSIVE):

@@ -94,7 +94,8 @@ class Row:
     def apply_limit(self, limit_ms: float, *, is_searched: bool = True) -> None:
         """Make the highest rate within a limit its throughput.
 
-        A wide bracket leaves a lower bound. Only a limit that was never searched is interpolated.
+        A wide bracket leaves a lower bound if the suite has searched this limit, because `compare`
+        judges that value. A limit that a reader previews is interpolated instead.
         """
         reading = self.curve.within(limit_ms)
         self.p99_limit_ms = limit_ms

@@ -134,7 +134,7 @@ class Curve:
         return as_point({**met[-1], **rates, READING_ERRORS: errors})
 
     def _fastest(self, highest: Point) -> Point:
-        """Return the point with the lowest p99 up to a rate. With a batch delay, it is no end."""
+        """Return the point with the lowest p99 up to `highest`. It need not be the lowest rate."""
         points = (each for each in self.sustained if each[OFFERED] <= highest[OFFERED])
         return min(points, key=lambda each: Estimate.of(each, P99).value)
 

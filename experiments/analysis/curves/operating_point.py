@@ -5,7 +5,6 @@ reader of the finished result may choose another, which changes no run. Like the
 the choice travels in the `DataFrame.attrs` of runs and points, so every table and figure sees it.
 """
 
-import math
 from numbers import Real
 from typing import Any, NamedTuple, Self
 
@@ -14,6 +13,9 @@ import pandas as pd
 from experiments.errors import InputError
 from experiments.schema.peak_roles import has_rates
 from experiments.schema.suite_order import CHOSEN_POINT, named_by_suite
+
+_LOWEST, _HIGHEST = 0.001, 1e9
+_RANGE = f"a number from {_LOWEST} to {_HIGHEST:,.0f}"
 
 
 class OperatingPoint(NamedTuple):
@@ -43,12 +45,14 @@ class OperatingPoint(NamedTuple):
         if p99_limit_ms is not None and rate_rps is not None:
             raise InputError("p99_limit_ms and rate_rps: give only one of them")
         if rate_rps is not None:
-            if not (_is_finite(rate_rps) and rate_rps > 0):
-                raise InputError(f"rate_rps {rate_rps!r}: must be a number above 0")
+            if not _is_in_range(rate_rps):
+                raise InputError(f"rate_rps {rate_rps!r}: must be {_RANGE}")
             return cls(rate_rps=float(rate_rps))
         if p99_limit_ms is not None:
-            if not (_is_finite(p99_limit_ms) and p99_limit_ms >= 0):
-                advice = "must be a number above 0, or 0 for the peaks"
+            if not (
+                _is_in_range(p99_limit_ms) or (p99_limit_ms == 0 and p99_limit_ms is not False)
+            ):
+                advice = f"must be {_RANGE}, or 0 for the peaks"
                 raise InputError(f"p99_limit_ms {p99_limit_ms!r}: {advice}")
             return cls(float(p99_limit_ms))
         return None
@@ -83,5 +87,6 @@ def p99_limit_ms(table: pd.DataFrame) -> float:
     return OperatingPoint.of(table).p99_limit_ms
 
 
-def _is_finite(value: object) -> bool:
-    return isinstance(value, Real) and not isinstance(value, bool) and math.isfinite(value)
+def _is_in_range(value: Any) -> bool:
+    is_number = isinstance(value, Real) and not isinstance(value, bool)
+    return is_number and _LOWEST <= value <= _HIGHEST

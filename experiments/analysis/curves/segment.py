@@ -64,9 +64,8 @@ class Segment(NamedTuple):
         low, high = self._load(self.lower[OFFERED]), self._load(self.upper[OFFERED])
         load = low + share * (high - low)
         rate_rps = -self.peak_rps * math.expm1(-load) if self._is_below_peak else load
-        return min(
-            max(rate_rps, self.lower[OFFERED]), self.upper[OFFERED]
-        )  # Against rounding errors.
+        # Rounding errors must not take it out of the segment.
+        return min(max(rate_rps, self.lower[OFFERED]), self.upper[OFFERED])
 
     @property
     def _is_below_peak(self) -> bool:

@@ -100,7 +100,7 @@ class Ratio(NamedTuple):
 
     @property
     def is_wide(self) -> bool:
-        """Whether the interval is too wide even for a tie. That of a bound says nothing."""
+        """Whether the interval is too wide even for a tie; False if the ratio is only a bound."""
         is_known = self.times.bound == "exact" and self.times.low > 0 and self.times.high < math.inf
         return is_known and self.times.high / self.times.low > (1 + 2 * TIE_SHARE) ** 2
 

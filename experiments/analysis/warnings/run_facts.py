@@ -187,7 +187,8 @@ def _has_further_rate(runs: pd.DataFrame) -> "pd.Series[bool]":
     """Return which runs have a rate above the reference rate that `load = "auto"` has chosen."""
     rates_rps = runs["arrival_rate_rps"].where(runs["peak_role"] == RATE)
     is_further = rates_rps > rates_rps.groupby(runs["case"]).transform("min")
-    return is_further & (not named_by_suite(runs).first_rate_rps)
+    named = named_by_suite(runs)
+    return is_further & (rates_rps > named.stored_rate_rps) & (not named.first_rate_rps)
 
 
 def _is_client_late(runs: pd.DataFrame) -> "pd.Series[bool]":

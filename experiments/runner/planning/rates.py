@@ -115,7 +115,7 @@ def _times_s(config: RunConfig, peak_rps: float, unloaded_s: float) -> dict[str,
     if config.backend != "simulation":
         warmup_s = max(warmup_s, margins.REAL_WARMUP_S_MIN)
         duration_s = max(duration_s, 2 * margins.REAL_WARMUP_S_MIN)
-    warmup_s += _requests_before_steady(config) / rate_rps
+    warmup_s += requests_before_steady(config) / rate_rps
     return {"warmup_s": end_of_bin_s(warmup_s), "duration_s": end_of_bin_s(duration_s)}
 
 
@@ -133,6 +133,6 @@ def _longest_latency_s(config: RunConfig, unloaded_s: float, utilization: float)
     return min(travel_s + queueing * work_s, margins.OPEN_LOOP_LATENCY_FACTOR * unloaded_s)
 
 
-def _requests_before_steady(config: RunConfig) -> float:
+def requests_before_steady(config: RunConfig) -> float:
     """Return how many requests it takes to load or to fill a key-value store."""
     return margins.OPEN_LOOP_ARRIVALS_FACTOR * preloaded_keys(config) + filling_requests(config)

@@ -86,10 +86,10 @@ def _pool_size(config: RunConfig) -> int:
 def unbatched_capacity_rps(config: RunConfig) -> float:
     """Return the capacity if no two requests share a batch, an instance, an ack or a sync.
 
-    That is how requests travel at light load. With dissemination, the cost model lets the windows
-    of all hosts share their acks. Doubling these windows halves that part of a request's cost, and
-    so reveals it. An unbatched request bears it once for each host. That errs on the low side
-    for a protocol that sends its acks only to a batch's origin.
+    That is how requests travel at light load. With dissemination, the cost model lets n hosts with
+    a window of w share their acks, so a request costs `own + acks / (n * w)`. Two windows give
+    both terms, and an unbatched request costs `own + acks`. For a protocol that sends its acks only
+    to a batch's origin, the result is too low, which is the safe side.
     """
     single = {"batch_bytes_max": 1, "dissemination_batch_bytes_max": 1, "window": WINDOW_MAX}
     request_s, with_half_acks_s = (

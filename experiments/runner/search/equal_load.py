@@ -45,7 +45,7 @@ class EqualLoadPlan(PeakPlan):
         self._asked = suite
         self._rate_search = RateSearch(suite, answers.rows)
         self._final_rates = self._stored_rates()
-        self._final_reference_rps = answers.settled.reference_rate_rps
+        self._final_reference_rps = answers.settled.final_reference_rps
         self._open_loops = self._forecast_open_loops() if self.ready() else [*self.after_steps()]
 
     @property

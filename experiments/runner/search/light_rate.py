@@ -14,6 +14,8 @@ from itertools import starmap
 
 from actors.protocols.registry import PROTOCOLS
 from experiments.analysis.curves.light_load import BUSY_SHARE, busy_share
+from experiments.runner.planning import margins
+from experiments.runner.planning.rates import requests_before_steady
 from experiments.runner.planning.windows import unbatched_capacity_rps
 from experiments.runner.search.peak_search import Search
 from experiments.storage.half_peak_rate import half_peak_rate_rps, round_rate_rps
@@ -28,7 +30,11 @@ LOWERINGS_MAX = 2
 def light_rate_rps(peaks_rps: Mapping[Search, float]) -> float:
     """Return the latest candidate for the reference rate. It may not have run yet."""
     limits_rps = starmap(light_limit_rps, peaks_rps.items())
-    rate_rps = round_rate_rps(min([half_peak_rate_rps(peaks_rps.values()), *limits_rps]))
+    highest_rps = half_peak_rate_rps(peaks_rps.values())
+    # Real hosts must fill their store in about the time of the run, or the price gets its mark.
+    filling = (requests_before_steady(each.peak) for each in peaks_rps if each.is_on_real_hosts)
+    lowest_rps = min(max(filling, default=0) / margins.REAL_REFERENCE_DURATION_S_MAX, highest_rps)
+    rate_rps = round_rate_rps(max(lowest_rps, min([highest_rps, *limits_rps])))
     for _ in range(LOWERINGS_MAX):
         first_repeats = (
             row
@@ -38,7 +44,7 @@ def light_rate_rps(peaks_rps: Mapping[Search, float]) -> float:
         busy = [share for share in map(busy_share, first_repeats) if share > BUSY_SHARE]
         if not busy:
             break
-        rate_rps = round_rate_rps(rate_rps * BUSY_SHARE / max(busy))
+        rate_rps = round_rate_rps(max(lowest_rps, rate_rps * BUSY_SHARE / max(busy)))
     return rate_rps
 
 

@@ -49,7 +49,7 @@ class RateSearch:
         if (at_peak := self.measured(peak)) is None or not at_peak[THROUGHPUT] > 0:
             return
         peak_rps, measured = at_peak[THROUGHPUT], list(map(self.measured, curve))
-        while all(measured):
+        while measured and all(measured):
             known = Curve(filter(None, measured), peak_rps)
             if (rate_rps := _next_rate_rps(known, self._suite.p99_limit_ms)) is None:
                 return

@@ -11,6 +11,7 @@ from dashboards.app.form import destination, size
 from experiments.cli import run
 from experiments.errors import InputError
 from experiments.runner.progress import time_estimate
+from experiments.runner.progress.suite_estimate import forecast_of
 from experiments.runner.progress.time_estimate import expected_s
 from experiments.runner.suite_plan import plan_of
 from experiments.runner.sweep import drive
@@ -123,9 +124,14 @@ def test_a_slower_machine_expects_simulations_to_take_longer(
     assert total_s(3) - total_s(1) == pytest.approx(2 * time_estimate.RAY_START_S)
 
 
-@pytest.mark.parametrize(("repeats", "has_advice"), [(1, False), (400, True)])
-def test_only_a_long_sweep_gets_options_that_shorten_it(repeats, has_advice) -> None:
-    command = ["run", "demo", "--dry-run", "--set", f"repeats={repeats}"]
-    options = re.findall(r": (--set .*)", invoke(*command).stdout)
-    assert bool(options) == has_advice
-    assert all(invoke(*command, *shlex.split(option)).exit_code == 0 for option in options)
+def test_only_a_long_sweep_gets_options_and_each_shortens_it() -> None:
+    assert "--set" not in invoke("run", "demo", "--dry-run").stdout
+    long = ["repeats=400", "replicas=[3, 5]"]
+    printed = invoke("run", "demo", "--dry-run", *(f"--set={each}" for each in long)).stdout
+    options = [shlex.split(each)[0] for each in re.findall(r": --set (.*)", printed)]
+    whole_s, *shorter_s = (
+        time_estimate.still_progress(forecast_of(load_suite("demo", long + more))).remaining_s()
+        for more in ([], *([option] for option in options))
+    )
+    assert "repeats=1" in options
+    assert max(shorter_s) < whole_s

@@ -6,9 +6,12 @@ from pathlib import Path
 import pytest
 
 import paxoscope
+from experiments.analysis import regressions
 from experiments.analysis.reference_rate import reference_order
+from experiments.metrics.run_result import RunResult
 from experiments.runner.planning.windows import unbatched_capacity_rps
 from experiments.storage import store
+from experiments.storage.settled import SETTLED_FILE
 from experiments.suite.run_config import BIN_S
 from tests import released
 from tests.properties.drawn import row
@@ -87,6 +90,50 @@ def test_the_rate_that_a_suite_prefers_holds_up_to_half_the_peak(hosts) -> None:
     assert price_rate_rps(hosts.run(**TWO_SIZES, reference_rate_rps=30_000)) == 2000
 
 
+def test_a_measured_rate_can_become_the_reference_and_give_way_again(hosts) -> None:
+    hosts.run(**TWO_SIZES)
+    assert price_rate_rps(hosts.run(**TWO_SIZES, reference_rate_rps=20_000)) == 20_000
+    assert price_rate_rps(hosts.run(**TWO_SIZES)) == 2000
+    assert not hosts.ran
+
+
+def interrupt(_):
+    raise KeyboardInterrupt
+
+
+def test_a_resumed_sweep_still_lowers_its_rate(hosts) -> None:
+    busy = with_cpu(lambda rate_rps: min(0.99, rate_rps / 2500))
+    hosts.behave = lambda config: (interrupt if config.arrival_rate_rps == 500 else busy)(config)
+    with pytest.raises(KeyboardInterrupt):
+        hosts.run(**TWO_SIZES)
+    hosts.behave = busy
+    assert price_rate_rps(hosts.run(str(hosts.folder / store.SUITE_FILE))) == 500
+
+
+def test_neither_an_interrupted_command_nor_a_lost_record_moves_the_price(hosts) -> None:
+    hosts.run(**TWO_SIZES)
+    hosts.behave = interrupt
+    with pytest.raises(KeyboardInterrupt):
+        hosts.run(**TWO_SIZES, arrival_rate_rps=100)
+    assert price_rate_rps(hosts.run(**TWO_SIZES)) == 2000
+    (hosts.folder / SETTLED_FILE).unlink()
+    assert price_rate_rps(paxoscope.load(hosts.folder)) == 2000
+
+
+def test_a_failed_run_at_the_reference_rate_moves_no_other_price(hosts) -> None:
+    hosts.behave = lambda config: (
+        RunResult.failed("lost")
+        if (config.replicas, config.arrival_rate_rps) == (5, 2000)
+        else served(config)
+    )
+    assert hosts.run(**TWO_SIZES).table()["latency_at_arrival_rate_rps"][0] == 2000
+
+
+def test_real_hosts_get_no_rate_at_which_filling_their_store_takes_minutes(hosts) -> None:
+    hosts.run(**TWO_SIZES, service="kv", kv_keys=50_000)
+    assert max(each.warmup_s for each in hosts.ran if each.arrival_rate_rps) < 30
+
+
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
 def test_the_unbatched_capacity_predicts_the_utilization_at_light_load(protocol) -> None:
     hosts = {"profile": "srds12", "replicas": 5, "request_bytes": 20, "protocol": protocol}
@@ -106,4 +153,8 @@ def test_a_latency_regression_against_a_baseline_of_1_1_fails(tmp_path: Path) ->
     results = paxoscope.run(out=tmp_path / "b", network_delay_ms=10, **settings)
     assert reference_order(results.runs)[0] < 50
     compared = invoke("compare", str(baseline), str(results.folder))
-    assert compared.exit_code == 1, compared.output
+    assert compared.exit_code == 1
+    points = regressions.compare(store.read_runs(baseline), results.runs)
+    worse = points[points["verdict"] == "worse"]
+    assert list(worse["arrival_rate_rps"]) == [50]
+    assert list(worse["latency_ms_p99_verdict"]) == ["worse"]
