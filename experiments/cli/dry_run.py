@@ -91,7 +91,8 @@ def _ways_to_shrink(suite: Suite, runs: Sequence[RunSpec]) -> Iterator[tuple[str
         yield "no precision", "precision=0"
     if suite.repeats > 1:
         yield "one run per point", "repeats=1"
-    for key, values in {**suite.axes, "case": list(suite.cases)}.items():
+    axes: dict[str, Sequence[object]] = {**suite.axes, "case": list(suite.cases)}
+    for key, values in axes.items():
         if len(values) > 1 and key != "protocol":
             yield "one value", f"{key}={values[0]}"
     if not suite.searches_peaks:
