@@ -13,7 +13,6 @@ from typing import NamedTuple
 import numpy as np
 import pandas as pd
 
-from actors.faults import schedule
 from experiments.metrics.measurement_window import in_window, sums_in_window
 from experiments.schema.measures import REAL_LIMITS, quotient
 from experiments.suite.run_config import RunConfig
@@ -106,17 +105,28 @@ def node_columns(config: RunConfig, counters: pd.DataFrame) -> dict[str, float]:
     hosts = nodes[nodes.index >= 0]
     # Ray's overhead matters where the quota is tightest.
     busiest_first = hosts.sort_values("quota_share", ascending=False)
-    # The settings already record a deliberate slowdown, so report the full limits.
-    is_slowed = config.slow_hosts or "limit" in schedule.verbs_of(config.faults)
-    limits = hosts[list(REAL_LIMITS)].agg("max" if is_slowed else "min")
     return {
-        **{key: float(limits[key]) for key in REAL_LIMITS},
-        "host_cpu_id": float(hosts["host_cpu_id"].drop_duplicates().sum(min_count=1)),
-        "own_node": float(hosts["own_node"].min()),
+        **_hardware_columns(config, counters),
         **{key: float(hosts[key].max()) for key in ("throttled_share", "throttled_s")},
         "lost_quota_share": float(hosts["lost_quota_share"].max()),
         "congested_share": float(hosts["congested_share"].max()),
         "ray_cores": float(next(iter(busiest_first["ray_cores"]), math.nan)),
+    }
+
+
+def _hardware_columns(config: RunConfig, counters: pd.DataFrame) -> dict[str, float]:
+    """Describe the hosts by their first samples, which precede all faults."""
+    of_hardware = [*REAL_LIMITS, "host_cpu_id", "own_node"]
+    if "host_cores" not in counters:
+        return dict.fromkeys(of_hardware, math.nan)
+    samples = counters.reindex(columns=["host", "time_s", *of_hardware]).dropna(subset="host_cores")
+    hosts = samples[samples["host"] >= 0].sort_values("time_s").drop_duplicates("host")
+    # The settings already record a deliberate slowdown, so report the full limits.
+    limits = hosts[list(REAL_LIMITS)].agg("max" if config.slow_hosts else "min")
+    return {
+        **{key: float(limits[key]) for key in REAL_LIMITS},
+        "host_cpu_id": float(hosts["host_cpu_id"].drop_duplicates().sum(min_count=1)),
+        "own_node": float(hosts["own_node"].min()),
     }
 
 

@@ -43,6 +43,7 @@ def invalidate_other_hardware(runs: pd.DataFrame, is_of_last_suite: Selector) ->
     if len(real[_MEASURED].drop_duplicates()) < 2:
         return runs
     real = real[~real["run_id"].isin(misplaced_ids(placed_runs(real)))]  # They will be repeated.
+    # Up to release 1.1, a `limit` fault changed the recorded cores and link rate.
     real = real.assign(limit_faults=real["faults"].where(real["faults"].map(_sets_limits), ""))
     features = list(_features(real))
     kinds = real.groupby([each.texts for each in features], dropna=False).ngroup()

@@ -8,9 +8,10 @@ import pytest
 
 from experiments.extras.calibration.measured import hosts_of
 from experiments.metrics.bottlenecks.host_resources import has_real_hosts, own_capacities
+from experiments.metrics.node_usage import node_columns
 from experiments.schema.bottleneck_names import bottleneck_name
 from experiments.schema.rows import Run, is_external
-from experiments.suite.run_config import BIN_S
+from experiments.suite.run_config import BIN_S, RunConfig
 from tests.support.node_samples import BINS, QUOTA, Samples, measured_with, traffic
 
 SHARED = {"own_node": 0.0}
@@ -119,6 +120,46 @@ def test_a_run_records_what_its_hosts_have_and_use() -> None:
     assert run["ray_cores"] == pytest.approx(0.03)
     assert own_capacities(run)["cpu_cores"] == pytest.approx(0.17)
     assert run["network_mbit_s_out_leader_host"] == pytest.approx(50), "once for its two actors"
+
+
+def mixed_cluster() -> pd.DataFrame:
+    """Return the counters of a run whose host 0 differs from the others in every way."""
+    weak = {"host_cores": 2.0, "link_mbit_s": 100.0, "host_cpu_id": 5.0, "own_node": 0.0}
+    return measured_with({"link_mbit_s": 1000.0, "host_cpu_id": 7.0}, weak)[1]["counters"]
+
+
+def hardware_of(counters: pd.DataFrame, **settings: Any) -> list[float]:
+    columns = node_columns(RunConfig(warmup_s=1, duration_s=2, **settings), counters)
+    return [columns[key] for key in ("host_cores", "link_mbit_s", "host_cpu_id", "own_node")]
+
+
+@pytest.mark.parametrize("last_sample_s", [1.0, 1.1, 3.0])
+def test_a_killed_host_counts_as_hardware_without_a_sample_in_the_window(
+    last_sample_s: float,
+) -> None:
+    counters = mixed_cluster()
+    is_dead = (counters["host"] == 0) & (counters["time_s"] > last_sample_s + BIN_S / 2)
+    assert hardware_of(counters[~is_dead], faults="0 kill host 0") == [2, 100, 5 + 7, 0]
+
+
+@pytest.mark.parametrize("hosts", [[0], [1], [0, 1, 2]])
+def test_a_limit_fault_does_not_change_the_hardware(hosts: list[int]) -> None:
+    counters = mixed_cluster()
+    is_limited = counters["host"].isin(hosts) & (counters["time_s"] > 1)
+    counters.loc[is_limited, ["host_cores", "link_mbit_s"]] *= 0.05
+    faults = "; ".join(f"0 limit host {host} cpu to 5%" for host in hosts)
+    assert hardware_of(counters, faults=faults) == [2, 100, 5 + 7, 0]
+
+
+def test_a_link_without_a_known_rate_gets_none_from_a_limit_fault() -> None:
+    counters = measured_with()[1]["counters"]
+    counters.loc[(counters["host"] == 1) & (counters["time_s"] > 1), "link_mbit_s"] = 5.0
+    _, link_mbit_s, *_ = hardware_of(counters, faults="0 limit host 1 link to 5%")
+    assert math.isnan(link_mbit_s)
+
+
+def test_a_run_with_slow_hosts_records_the_limits_of_the_others() -> None:
+    assert hardware_of(mixed_cluster(), slow_hosts="0 cpu 25%")[:2] == [8, 1000]
 
 
 def test_a_protocol_on_real_hosts_is_not_an_external_system() -> None:
