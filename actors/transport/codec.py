@@ -5,11 +5,12 @@ wrapped in an `InGroup`.
 """
 
 from collections.abc import Sequence
-from functools import reduce
+from functools import cache, reduce
 from operator import or_
 from typing import Any
 
 import msgspec
+from msgspec import inspect
 
 from actors.protocols.messages import (
     RAFT_MESSAGES,
@@ -47,6 +48,7 @@ class FrameDecoder:
         raft_kinds = RAFT_MESSAGES if AppendEntries in messages else ()
         kinds = (*SHARED_MESSAGES, *messages, *raft_kinds)
         self._kinds = frozenset((*kinds, Heartbeats))
+        self._has_views = any(map(_has_views, kinds))
         ungrouped: Any = reduce(or_, kinds)  # The union of these types.
         any_message: Any = ungrouped | InGroup[ungrouped] | Heartbeats | ReadMark
         self._frame_of_one: msgspec.msgpack.Decoder[list[Message]] = msgspec.msgpack.Decoder(
@@ -62,6 +64,8 @@ class FrameDecoder:
 
     def decode(self, body: bytes | memoryview) -> tuple[list[Message], list[int]]:
         """Return copies of the messages in a frame, and their bytes; raise RemoteProtocolError."""
+        if self._has_views:
+            body = bytes(body)  # The caller may reuse its buffer.
         try:
             # Most small frames hold one message. Decoding it directly halves the cost.
             if len(body) > 0 and body[0] == ARRAY_OF_ONE:
@@ -71,3 +75,23 @@ class FrameDecoder:
             return messages, [len(raw) for raw in raw_messages]
         except (msgspec.DecodeError, RecursionError) as error:  # Deeply nested garbage recurses.
             raise RemoteProtocolError(f"frame of {len(body)} bytes: {error}") from error
+
+
+@cache
+def _has_views(kind: type[Message]) -> bool:
+    """Return whether msgspec may decode any part of a message as a view of its input."""
+    try:
+        unvisited: list[object] = [inspect.type_info(kind)]
+    except TypeError:  # msgspec 0.21 decodes `Literal[1, "a"]`, but cannot inspect it.
+        return True
+    visited: set[int] = set()  # Types may be recursive.
+    while unvisited:
+        part = unvisited.pop()
+        if isinstance(part, inspect.MemoryViewType | inspect.RawType):
+            return True
+        if isinstance(part, tuple):
+            unvisited += part
+        elif isinstance(part, inspect.Type | inspect.Field) and id(part) not in visited:
+            visited.add(id(part))
+            unvisited += msgspec.structs.astuple(part)
+    return False

@@ -1,9 +1,13 @@
+import tracemalloc
+from dataclasses import make_dataclass
+from typing import Annotated, Any, Literal, NamedTuple, TypedDict
+
 import msgspec
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from actors.protocols.messages import Accept, CatchUpResponse, Message, Requests
+from actors.protocols.messages import Accept, CatchUpResponse, InGroup, Message, Requests
 from actors.protocols.types import LocalProtocolError, RemoteProtocolError
 from actors.transport.codec import FrameDecoder, encode
 from actors.transport.framing import frames
@@ -45,6 +49,67 @@ def test_decoded_messages_do_not_refer_to_the_read_buffer() -> None:
     decoded, _ = DECODER.decode(memoryview(buffer))
     buffer[:] = bytes(len(buffer))
     assert decoded == [Requests(b"abc"), CatchUpResponse(7, 0, [b"d"])]
+
+
+class Tree(msgspec.Struct):
+    children: list["Tree"]
+    leaf: memoryview
+
+
+class Pair(NamedTuple):
+    number: int
+    view: memoryview
+
+
+class Keyed(TypedDict):
+    view: memoryview
+
+
+VIEW = memoryview(b"payload")
+Record = make_dataclass("Record", [("view", memoryview)])
+FIELDS = {
+    "memoryview": (memoryview, VIEW),
+    "Raw": (msgspec.Raw, msgspec.Raw(msgspec.msgpack.encode("payload"))),
+    "optional": (memoryview | None, VIEW),
+    "annotated": (Annotated[memoryview, msgspec.Meta(description="a view")], VIEW),
+    "list": (list[memoryview], [VIEW]),
+    "tuple": (tuple[int, memoryview], (1, VIEW)),
+    "dict": (dict[int, memoryview], {1: VIEW}),
+    "named tuple": (Pair, Pair(1, VIEW)),
+    "typed dict": (Keyed, {"view": VIEW}),
+    "dataclass": (Record, Record(VIEW)),
+    "recursive struct": (Tree, Tree([Tree([], VIEW)], VIEW)),
+    "mixed literal": (tuple[Literal[1, "all"], memoryview], ("all", VIEW)),
+    "bytearray": (bytearray, bytearray(VIEW)),
+    "extension": (msgspec.msgpack.Ext, msgspec.msgpack.Ext(1, b"payload")),
+    "any": (Any, [b"payload", msgspec.msgpack.Ext(1, b"payload")]),
+}
+
+
+@pytest.mark.parametrize(("field_type", "value"), FIELDS.values(), ids=FIELDS)
+def test_a_decoded_message_outlives_the_read_buffer_whatever_its_fields(
+    field_type: Any, value: Any
+) -> None:
+    kind = msgspec.defstruct("Own", [("field", field_type)], bases=(Message,), tag=90)
+    decoder, message = FrameDecoder([kind]), kind(value)
+    for sent in ([message], [message, Accept(1, 2), message], [InGroup(1, message)]):
+        encoded = [encode(each) for each in sent]
+        buffer = bytearray(body_of(encoded))
+        decoded, sizes = decoder.decode(memoryview(buffer))
+        buffer[:] = bytes(len(buffer))
+        assert [encode(each) for each in decoded] == encoded
+        assert sizes == [len(each) for each in encoded]
+
+
+def test_messages_without_views_are_decoded_without_copying_their_frame() -> None:
+    body = memoryview(body_of([encode(Requests(bytes(500_000)))]))
+    tracemalloc.start()
+    try:
+        DECODER.decode(body)
+        _, peak_bytes = tracemalloc.get_traced_memory()
+    finally:
+        tracemalloc.stop()
+    assert peak_bytes < 2 * len(body)
 
 
 def test_a_message_that_hosts_cannot_decode_is_not_sent() -> None:
