@@ -135,6 +135,9 @@ class _Stream(asyncio.Transport):
     def get_write_buffer_size(self) -> int:
         return len(self._unsent)
 
+    def set_write_buffer_limits(self, high: int | None = None, low: int | None = None) -> None:
+        """Ignore the limits. A stream joins its writes itself, so it never pauses its writer."""
+
     def pause_reading(self) -> None:
         self.reading.clear()
 

@@ -43,6 +43,7 @@ from actors.transport.clock import Clock, DelayQueue
 from actors.transport.codec import FrameDecoder
 from actors.transport.framing import LENGTH, FrameReader, Frames, frame, frames
 from actors.transport.link_noise import RETRANSMIT_S, LinkNoise
+from actors.transport.send_queue import VECTORED_CHUNK_BYTES, SendQueue
 
 REDIAL_DELAY_S_MIN = 0.05
 REDIAL_DELAY_S_MAX = 1.0
@@ -52,9 +53,6 @@ BACKLOG = 4096
 
 BACKLOG_FULL_DELAY_S = 0.01
 """How soon a peer tries again to connect if too many others wait."""
-
-VECTORED_CHUNK_BYTES = 4096
-"""The mean chunk size from which a write is vectored. Smaller chunks are joined."""
 
 UNIX_BUFFER_BYTES = 2 << 20
 """Unlike TCP's, a Unix socket's buffer does not grow, so a large frame would take many wake-ups.
@@ -474,6 +472,9 @@ class _Connection(asyncio.BufferedProtocol):
         self._owner = owner
         self._handshake = side
         self._reader = FrameReader(handshake.HELLO_BYTES_MAX)
+        self._is_socket_full = False
+        self._queue = SendQueue()
+        """The frames behind the one write that the event loop keeps while the socket is full."""
 
     def __str__(self) -> str:
         known = self.peer or self._dialled or self._transport.get_extra_info("peername")
@@ -481,10 +482,12 @@ class _Connection(asyncio.BufferedProtocol):
 
     @property
     def queued_bytes(self) -> int:
-        return self._transport.get_write_buffer_size()
+        return self._transport.get_write_buffer_size() + self._queue.size_bytes
 
     def write(self, packed: Frames) -> None:
-        if packed.size_bytes < VECTORED_CHUNK_BYTES * len(packed.chunks):
+        if self._is_socket_full:
+            self._queue.put(packed)
+        elif packed.size_bytes < VECTORED_CHUNK_BYTES * len(packed.chunks):
             self._transport.write(b"".join(packed.chunks))
         elif not self._transport.is_closing():  # asyncio checks that only in `write`.
             self._transport.writelines(packed.chunks)
@@ -502,12 +505,14 @@ class _Connection(asyncio.BufferedProtocol):
             self._owner.open.remove(self)
             self._deadline.cancel()
             self._transport.abort()
+            self._queue = SendQueue()
             self._owner.disconnected(self)
 
     # --- Calls of the event loop ---------------------------------------------------------------
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast(asyncio.Transport, transport)
+        self._transport.set_write_buffer_limits(0)  # Pause as soon as one write has to wait.
         stream = transport.get_extra_info("socket")
         self._is_unix = getattr(stream, "family", None) == socket.AF_UNIX
         if self._is_unix:
@@ -518,6 +523,14 @@ class _Connection(asyncio.BufferedProtocol):
         self._owner.open.add(self)
         if hello := next(self._handshake):
             self._transport.write(frame(hello))
+
+    def pause_writing(self) -> None:
+        self._is_socket_full = True
+
+    def resume_writing(self) -> None:
+        self._is_socket_full = False
+        while self._queue.size_bytes and not (self._is_socket_full or self._transport.is_closing()):
+            self._transport.writelines(self._queue.take())
 
     def get_buffer(self, sizehint: int) -> memoryview:  # noqa: ARG002 - the buffer has its size.
         return self._reader.writable_buffer()

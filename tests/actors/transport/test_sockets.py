@@ -1,9 +1,11 @@
 """Check the contract of `transport.transport` over sockets, with correct and hostile peers."""
 
 import asyncio
+import itertools
 import logging
 import socket
 import struct
+import tracemalloc
 from collections.abc import Callable
 
 import pytest
@@ -537,6 +539,73 @@ def test_frames_for_a_slow_peer_are_dropped_when_its_queue_is_full(on_loop) -> N
             assert a.send(B, Accept(0, 0))
             assert await raw.body() == b"\x91" + encode(Accept(0, 0))
             raw.close()
+
+    on_loop(test)
+
+
+@pytest.mark.parametrize("sizes", [(20,), (20, 20, 5000)], ids=["small", "mixed"])
+def test_a_stalled_peer_takes_at_most_twice_its_queue_in_memory(on_loop, sizes) -> None:
+    limit = 1 << 17
+
+    async def test() -> None:
+        a = Peer(CLIENT_ACTOR, transport="sockets", queue_bytes_max=limit)
+        stalled = Peer(B, transport="sockets")
+        async with closing(a, stalled):
+            await a.dial(await stalled.listen())
+            stalled.transport.throttle(True)
+            while not a.transport.queued_bytes():  # The kernel's buffer fills first.
+                a.send(B, Requests(bytes(1000)))
+            tracemalloc.start()
+            try:
+                for size in itertools.cycle(sizes):
+                    if not a.send(B, Requests(bytes(size))):
+                        break
+                    await asyncio.sleep(0)  # uvloop submits its writes once per iteration.
+                _, peak_bytes = tracemalloc.get_traced_memory()
+            finally:
+                tracemalloc.stop()
+            assert limit < a.transport.queued_bytes()
+            assert peak_bytes <= 2 * limit
+
+    on_loop(test)
+
+
+@pytest.mark.parametrize("transport", ["sockets", "tcp"])
+def test_small_and_large_messages_keep_their_order_through_a_stall(on_loop, transport) -> None:
+    """Later messages are sent while the queue drains."""
+    sizes = [*[20] * 30, 5000, *[3000] * 100, 300_000] * 25
+    sent = [Requests(bytes([number % 256]) * size) for number, size in enumerate(sizes)]
+
+    async def test() -> None:
+        a, stalled = (Peer(me, transport=transport) for me in (CLIENT_ACTOR, B))
+        async with closing(a, stalled):
+            await a.dial(await stalled.listen())
+            stalled.transport.throttle(True)
+            assert all(a.send(B, message) for message in sent)
+            assert a.transport.queued_bytes() > 0
+            stalled.transport.throttle(False)
+            for message in sent[:200]:
+                assert a.send(B, message)
+                await asyncio.sleep(0)
+            await stalled.recorder.until(lambda: len(stalled.recorder.messages(a.me)) > len(sent))
+            await ping(a, stalled)
+            assert stalled.recorder.messages(a.me)[:-1] == sent + sent[:200]
+            assert a.transport.queued_bytes() == 0
+
+    on_loop(test)
+
+
+def test_the_queue_of_a_stalled_peer_ends_with_its_connection(on_loop) -> None:
+    async def test() -> None:
+        a, stalled = Peer(CLIENT_ACTOR, queue_bytes_max=1 << 20), Peer(B)
+        async with closing(a, stalled):
+            await a.dial(await stalled.listen())
+            stalled.transport.throttle(True)
+            while a.send(B, CHUNK):
+                pass
+            await stalled.transport.close()
+            await a.recorder.until(lambda: ("disconnected", B) in a.recorder.events)
+            assert a.transport.queued_bytes() == 0
 
     on_loop(test)
 
