@@ -25,13 +25,8 @@ from experiments.errors import InputError
 from experiments.jobs import job_file
 from experiments.runner.preparation import PreparedSweep
 from experiments.storage import RUNS_FILE, SUITE_FILE
-from experiments.storage.progress_file import (
-    STALE_AFTER_S,
-    UNFINISHED_FILE,
-    Progress,
-    forget_jobs,
-    mark_unfinished,
-)
+from experiments.storage.completeness import UNFINISHED_FILE
+from experiments.storage.progress_file import STALE_AFTER_S, Progress, forget_jobs, mark_unfinished
 from experiments.storage.reproduction_files import OPTIONS_FILE
 from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite, load_suite

@@ -35,7 +35,8 @@ from experiments.jobs.job_file import FolderJobs, read_jobs
 from experiments.schema import POINT, suite_order
 from experiments.storage import RUNS_FILE, ResultsError, progress_file, read_notes, read_runs
 from experiments.storage.atomic_files import link_out
-from experiments.storage.progress_file import JOB_FILE, PROGRESS_FILE, Progress
+from experiments.storage.completeness import PROGRESS_FILE
+from experiments.storage.progress_file import JOB_FILE, Progress
 from experiments.storage.reproduction_files import SCORECARD
 from experiments.suite import FIGURES
 from experiments.suite.revisions import NEW_SETTINGS, former_values

@@ -19,7 +19,7 @@ from experiments.jobs.local_folder import open_folder
 from experiments.jobs.run_download import Download, OnRun, SeenRuns, download_runs, parse_suite
 from experiments.storage import store
 from experiments.storage.atomic_files import make_folder, replace_files
-from experiments.storage.progress_file import PROGRESS_FILE
+from experiments.storage.completeness import PROGRESS_FILE
 from experiments.storage.reproduction_files import OPTIONS_FILE, SCORECARD
 from experiments.suite import Suite
 

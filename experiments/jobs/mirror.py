@@ -20,14 +20,8 @@ from experiments.jobs import job_file
 from experiments.jobs.job_client import POLL_S, RayJobClient
 from experiments.jobs.job_results import results_of
 from experiments.jobs.run_download import Download, OnRun, SeenRuns
-from experiments.storage.progress_file import (
-    PROGRESS_FILE,
-    UNFINISHED_FILE,
-    Progress,
-    ProgressFile,
-    mark_finished,
-    mark_unfinished,
-)
+from experiments.storage.completeness import PROGRESS_FILE, UNFINISHED_FILE
+from experiments.storage.progress_file import Progress, ProgressFile, mark_finished, mark_unfinished
 from experiments.storage.table_files import ResultsError
 from experiments.text import counted
 

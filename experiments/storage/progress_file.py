@@ -18,12 +18,9 @@ from msgspec import Struct
 
 from actors.runtime.metrics import EventRow
 from experiments.storage.atomic_files import replace_file
+from experiments.storage.completeness import PROGRESS_FILE, UNFINISHED_FILE
 from experiments.storage.run_placement import Placement
 from experiments.suite.run_config import RunConfig
-
-PROGRESS_FILE = "progress.json"
-
-UNFINISHED_FILE = ".unfinished"
 
 JOB_FILE = ".job.json"
 """See `experiments.jobs.job_file`."""

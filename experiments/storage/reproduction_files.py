@@ -15,11 +15,12 @@ import pandas as pd
 from experiments.storage import store
 from experiments.storage.atomic_files import replace_file
 from experiments.storage.claim_evidence import Evidence
+from experiments.storage.completeness import REPRODUCTION_MARK
 from experiments.storage.table_files import ResultsError
 
 SCORECARD = "scorecard.json"
 COMMANDS = "commands.txt"
-OPTIONS_FILE = "kind.json"
+OPTIONS_FILE = REPRODUCTION_MARK
 MESSAGES = "messages"
 
 Verdict = Literal[
