@@ -8,12 +8,17 @@ import pytest
 
 import paxoscope
 from actors.protocols.clients.latency_histogram import buckets_of
+from experiments.jobs.run_download import download_runs
 from experiments.metrics.run_result import RunResult
 from experiments.model.capacity import batch_settings
+from experiments.storage import store
+from experiments.suite import load_suite
 from experiments.suite.run_config import BIN_S, RunConfig
 from tests.support.fake_backend import WORKSTATION, FakeBackend, measured, use_fake_backends
 
 PEAKS_RPS = {"jpaxos": 50_000, "spaxos": 100_000}
+IDLE_MS = 2
+ONE_RATE = {"protocol": "jpaxos", "arrival_rate_rps": 1000}
 
 Behave = Callable[[RunConfig], RunResult]
 
@@ -41,6 +46,32 @@ def served(config: RunConfig, rate_rps: float | None = None, **timeline: float) 
     for column, value in timeline.items():
         replies[column] = value
     return result
+
+
+def retrying(timeout_ms: float):
+    """Return hosts whose open-loop clients retry, unless they wait for `timeout_ms`."""
+    return lambda config: served(
+        config, retried=int(config.arrival_rate_rps > 0 and config.client_timeout_ms < timeout_ms)
+    )
+
+
+def queueing(config):
+    """Answer in `IDLE_MS / (1 - utilization)`. A window of 1 halves the capacity."""
+    peak_rps = PEAKS_RPS[config.protocol] / (2 if config.window == 1 else 1)
+    result = served(config, config.arrival_rate_rps or peak_rps)
+    if config.arrival_rate_rps:
+        latency_s = 1e-3 * IDLE_MS / (1 - config.arrival_rate_rps / peak_rps)
+        result.tables["latency"]["bucket"] = buckets_of(np.array([latency_s]))[0]
+    return result
+
+
+def fetch(job: Path, home: Path) -> None:
+    """Copy the runs of a folder into another, as from a job."""
+
+    def read(name: str) -> bytes | None:
+        return (job / name).read_bytes() if (job / name).is_file() else None
+
+    download_runs(read, load_suite(str(job / store.SUITE_FILE)), home)
 
 
 class FakeRealHosts:

@@ -7,18 +7,9 @@ from msgspec.structs import replace
 
 from experiments.storage import store
 from tests.support.fake_backend import FakeBackend
-from tests.support.fake_real_hosts import served
+from tests.support.fake_real_hosts import ONE_RATE, retrying, served
 
 pytestmark = pytest.mark.system
-
-ONE_RATE = {"protocol": "jpaxos", "arrival_rate_rps": 1000}
-
-
-def retrying(timeout_ms: float):
-    """Return hosts whose open-loop clients retry, unless they wait for `timeout_ms`."""
-    return lambda config: served(
-        config, retried=int(config.arrival_rate_rps > 0 and config.client_timeout_ms < timeout_ms)
-    )
 
 
 def timeouts_ms(hosts) -> list[float]:

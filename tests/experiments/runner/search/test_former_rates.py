@@ -5,23 +5,14 @@ from pathlib import Path
 import pytest
 
 import paxoscope
-from experiments.jobs.run_download import download_runs
 from experiments.storage import store
-from experiments.suite import load_suite
-from tests.support.fake_real_hosts import capacity_rps, served
+from tests.support.fake_real_hosts import capacity_rps, fetch, served
 
 pytestmark = pytest.mark.system
 
 
 def shown_ids(folder: Path) -> set[str]:
     return set(paxoscope.runs(folder)["run_id"])
-
-
-def fetch(job: Path, home: Path) -> None:
-    def read(name: str) -> bytes | None:
-        return (job / name).read_bytes() if (job / name).is_file() else None
-
-    download_runs(read, load_suite(str(job / store.SUITE_FILE)), home)
 
 
 def test_a_folder_and_its_fetched_copy_show_the_rates_of_the_last_suite(hosts, tmp_path) -> None:

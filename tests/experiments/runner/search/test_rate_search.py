@@ -12,21 +12,9 @@ from experiments.errors import EXIT_FAILED
 from experiments.runner import sweep
 from experiments.runner.progress.suite_estimate import forecast_of
 from experiments.suite import load_suite
-from tests.support.fake_real_hosts import PEAKS_RPS, served
+from tests.support.fake_real_hosts import IDLE_MS, PEAKS_RPS, queueing, served
 
 pytestmark = pytest.mark.system
-
-IDLE_MS = 2
-
-
-def queueing(config):
-    """Answer in `IDLE_MS / (1 - utilization)`. A window of 1 halves the capacity."""
-    peak_rps = PEAKS_RPS[config.protocol] / (2 if config.window == 1 else 1)
-    result = served(config, config.arrival_rate_rps or peak_rps)
-    if config.arrival_rate_rps:
-        latency_s = 1e-3 * IDLE_MS / (1 - config.arrival_rate_rps / peak_rps)
-        result.tables["latency"]["bucket"] = buckets_of(np.array([latency_s]))[0]
-    return result
 
 
 def assert_highest_rates(results, limit_ms: float) -> None:

@@ -13,10 +13,7 @@ from experiments.runner.suite_plan import searches_of
 from experiments.storage import store
 from experiments.storage.settled import SETTLED_FILE
 from experiments.suite import load_suite
-from tests.experiments.runner.search.test_corrections import ONE_RATE, retrying
-from tests.experiments.runner.search.test_former_rates import fetch
-from tests.experiments.runner.search.test_rate_search import queueing
-from tests.support.fake_real_hosts import served
+from tests.support.fake_real_hosts import ONE_RATE, fetch, queueing, retrying, served
 from tests.support.other_planner import change_planner, numbers_of
 
 pytestmark = pytest.mark.system
