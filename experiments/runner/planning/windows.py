@@ -55,6 +55,12 @@ def free_windows(config: RunConfig) -> list[str]:
     return [key for key in used if key in config.planned.split()]
 
 
+def narrowest(config: RunConfig) -> int:
+    """Return the smallest window that pilots may choose."""
+    is_real = config.backend != "simulation" and not config.has_costs
+    return margins.REAL_WINDOW_MIN if is_real else 1
+
+
 def widest(config: RunConfig, key: str) -> int:
     """Return the largest useful value of a window: one batch per client, if that is allowed."""
     allowed = window_max(config) if key == "window" else int(in_range(key, WINDOW_MAX))

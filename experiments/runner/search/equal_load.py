@@ -111,10 +111,7 @@ class EqualLoadPlan(PeakPlan):
     def _walk(
         self, search: Search, curve: Sequence[RunConfig], reference_rps: float
     ) -> Iterator[tuple[RunConfig, WalkStart]]:
-        """Yield the points of a curve with the start of their window walk.
-
-        Pilots know too little about real hosts, so there only the reference rate gets one.
-        """
+        """Yield the points of a curve with the start of their window walk."""
         tail_measures = {*PERCENTILE_COLUMNS.values()} - {MEDIAN}
         by_p99 = bool(self.suite.p99_limit_ms) or self.suite.measure in tail_measures
         light_rps = light_limit_rps(search, _expected_peak_rps(search))
@@ -123,11 +120,11 @@ class EqualLoadPlan(PeakPlan):
             # Without a model, only the reference rate is checked by its counters.
             is_checked = has_model(search) or point.arrival_rate_rps == reference_rps
             is_light = is_checked and point.arrival_rate_rps <= light_rps
-            if is_light or not search.is_on_real_hosts:
-                yield point, start._replace(is_light=is_light)
+            yield point, start._replace(is_light=is_light)
             for row in search.valid_rows(point)[:1]:
-                latency_ms = cell(row, P99 if by_p99 else MEDIAN)
-                start = start._replace(below=config_of(row), below_latency_ms=latency_ms)
+                start = start._replace(below=config_of(row))
+                if not search.is_on_real_hosts:  # Otherwise no pilot's latency is comparable.
+                    start = start._replace(below_latency_ms=cell(row, P99 if by_p99 else MEDIAN))
 
     def _curves(self) -> dict[Search, list[RunConfig]]:
         """Return the open loops of each search that has not failed."""

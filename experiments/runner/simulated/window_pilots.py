@@ -56,11 +56,9 @@ def with_piloted_windows(
     guess = with_planned_windows(config, round_trip_s)
     if not free_windows(guess) or is_system(guess.protocol) or guess.clients == 1:
         return guess
-    if walk and not walk.is_light:
-        wide = tuple(wide_windows(guess).values())
-        windows = walked_windows(modelled(guess, round_trip_s), walk, wide)
-        return replace(guess, **dict(zip(free_windows(guess), windows, strict=True)))
-    if walk or _is_mostly_idle(modelled(guess, round_trip_s)):
+    if walk:
+        return replace(guess, **walked_windows(guess, round_trip_s, walk))
+    if _is_mostly_idle(modelled(guess, round_trip_s)):
         return replace(guess, **wide_windows(guess))
     run_s = simulation_cost.run_s(guess) - simulation_cost.FIXED_S  # A pilot makes no tables.
     budget_s = max(BUDGET_S_MIN, BUDGET_SHARE * run_s)

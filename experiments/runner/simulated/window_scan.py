@@ -15,11 +15,11 @@ from msgspec.structs import replace
 from actors.protocols.config import WorkloadConfig
 from actors.simulation.pilot import Pilot, PilotRun
 from actors.simulation.run import SimulationError
-from experiments.runner.planning import margins, simulation_cost
+from experiments.runner.planning import simulation_cost
 from experiments.runner.planning.load import expected_load
 from experiments.runner.planning.path import least_local_latency_s, sync_s
 from experiments.runner.planning.sizing import Sizing
-from experiments.runner.planning.windows import free_windows, modelled, widest
+from experiments.runner.planning.windows import free_windows, modelled, narrowest, widest
 from experiments.suite.run_config import RunConfig
 
 Windows = tuple[int, ...]
@@ -245,12 +245,11 @@ class WindowScan:
 
 def _ladder(guess: RunConfig, key: str) -> list[int]:
     """Return the values of a window for the first heat, in ascending order."""
-    bottom, top = 1, wide_windows(guess)[key]
-    if guess.backend != "simulation" and not guess.has_costs:
-        bottom = margins.REAL_WINDOW_MIN
-    elif guess.has_costs or sync_s(guess):
+    bottom, top = narrowest(guess), wide_windows(guess)[key]
+    is_simulated = guess.backend == "simulation"
+    if guess.has_costs or (is_simulated and sync_s(guess)):
         top = min(max(top, LADDER_TOP_MIN), widest(guess, key))
-    else:  # Larger batches would save no work.
+    elif is_simulated:  # Larger batches would save no work.
         bottom = getattr(guess, key)
     rungs = (bottom * STEP**power for power in range(top.bit_length()))
     return [*(rung for rung in rungs if rung < top), top]

@@ -11,6 +11,7 @@ seed is not the run's, so a lucky result is not the one reported.
 """
 
 import math
+from collections.abc import Iterable
 from functools import cache, partial
 from typing import NamedTuple
 
@@ -18,12 +19,13 @@ from msgspec.structs import replace
 
 from actors.simulation.pilot import simulate_pilot
 from actors.simulation.run import SimulationError
-from experiments.runner.planning.windows import free_windows, widest
+from experiments.runner.planning.windows import free_windows, modelled, narrowest, widest
 from experiments.runner.simulated.window_scan import (
     OCCUPANCY_GAUGES,
     SEED,
     Windows,
     pilot_workload,
+    wide_windows,
 )
 from experiments.suite.expansion import WalkStart
 from experiments.suite.run_config import RunConfig
@@ -48,19 +50,29 @@ class _Result(NamedTuple):
         return GAIN_MIN * self.latency_s < other.latency_s
 
 
-def walked_windows(config: RunConfig, start: WalkStart, wide: Windows) -> Windows:
-    """Return the `free_windows` of a simulated `config`. The lowest rate starts from `wide`."""
-    keys = free_windows(config)
+def walked_windows(guess: RunConfig, round_trip_s: float, start: WalkStart) -> dict[str, int]:
+    """Return the `free_windows` of a rate. Without a lower rate, the walk starts from wide ones."""
+    wide = wide_windows(guess)
+    if start.is_light:
+        return wide
+    first = _windows_of(start.below, wide) if start.below else tuple(wide.values())
+    return dict(zip(wide, _walk(guess, modelled(guess, round_trip_s), start, first), strict=True))
+
+
+def _walk(guess: RunConfig, config: RunConfig, start: WalkStart, first: Windows) -> Windows:
+    """Return the best windows on the way from `first`. `config` is the simulation of `guess`."""
+    keys = free_windows(guess)
     pilot = cache(partial(_pilot, config, start.ranks_by_p99))
-    best = pilot(_windows_of(start.below, keys) if start.below else wide)
+    best = pilot(first)
     if 1e3 * best.latency_s <= GAIN_MIN * start.below_latency_ms:
         return best.windows  # The added load has cost nothing, so there is nothing to gain.
     if (of_peak := pilot(_windows_of(start.peak, keys))).beats(best):
         best = of_peak
     for index, key in enumerate(keys):
+        ends = narrowest(guess), widest(guess, key)
         for factor in (0.5, 2):
             before = best
-            while (moved := _moved(best, index, factor, widest(config, key))) is not None:
+            while (moved := _moved(best, index, factor, ends)) is not None:
                 if not pilot(moved).beats(best):
                     break
                 best = pilot(moved)
@@ -69,11 +81,11 @@ def walked_windows(config: RunConfig, start: WalkStart, wide: Windows) -> Window
     return best.windows
 
 
-def _moved(result: _Result, index: int, factor: float, window_max: int) -> Windows | None:
+def _moved(result: _Result, index: int, factor: float, ends: tuple[int, int]) -> Windows | None:
     """Return the windows with one of them scaled; None if that would change nothing."""
     window, occupied = result.windows[index], result.occupied[index]
-    scaled = min(max(1, round(factor * occupied)), window_max)
-    if scaled == occupied or (factor > 1 and (occupied < window or scaled < window)):
+    scaled = min(max(ends[0], round(factor * occupied)), ends[1])
+    if not (scaled < occupied if factor < 1 else occupied == window < scaled):
         return None
     return (*result.windows[:index], scaled, *result.windows[index + 1 :])
 
@@ -95,5 +107,5 @@ def _pilot(config: RunConfig, ranks_by_p99: bool, windows: Windows) -> _Result:
     return _Result(windows, pilot.p99_s if ranks_by_p99 else pilot.median_s, occupied)
 
 
-def _windows_of(config: RunConfig, keys: list[str]) -> Windows:
+def _windows_of(config: RunConfig, keys: Iterable[str]) -> Windows:
     return tuple(getattr(config, key) for key in keys)

@@ -52,3 +52,9 @@ def test_one_window_of_spaxos_can_narrow_while_the_other_widens() -> None:
     best = walked(config, of_peak, {"window": 64, "dissemination_window": 4})
     assert best.window > of_peak["window"]
     assert best.dissemination_window < of_peak["dissemination_window"]
+
+
+@pytest.mark.system
+def test_real_hosts_keep_two_batches_in_flight_however_busy_their_model_is() -> None:
+    load = {"arrival_rate_rps": 30_000, "clients": 1000, "warmup_s": 0.1, "duration_s": 0.3}
+    assert 2 <= walked(point(backend="ray", **load), {"window": 4}, {"window": 32}).window < 32
