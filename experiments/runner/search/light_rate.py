@@ -13,12 +13,15 @@ from collections.abc import Mapping
 from itertools import starmap
 
 from actors.protocols.registry import PROTOCOLS
-from experiments.analysis.curves.light_load import BUSY_SHARE, busy_share
+from experiments.analysis.curves.light_load import BUSY_SHARE, busy_share, is_busy
+from experiments.model.capacity import request_bytes_in_batch
 from experiments.runner.planning import margins
 from experiments.runner.planning.rates import requests_before_steady
 from experiments.runner.planning.windows import unbatched_capacity_rps
 from experiments.runner.search.peak_search import Search
+from experiments.schema.rows import Run
 from experiments.storage.half_peak_rate import half_peak_rate_rps, round_rate_rps
+from experiments.suite.run_config import config_of
 
 PEAK_SHARE = 0.1
 """Without a computed capacity, the first candidate is at most this share of the peak."""
@@ -41,11 +44,20 @@ def light_rate_rps(peaks_rps: Mapping[Search, float]) -> float:
             for search, peak_rps in peaks_rps.items()
             for row in search.valid_rows(search.at_rate(peak_rps, rate_rps, is_reference=True))[:1]
         )
-        busy = [share for share in map(busy_share, first_repeats) if share > BUSY_SHARE]
+        busy = [unbatched_share(row) for row in first_repeats if is_busy(row)]
         if not busy:
             break
         rate_rps = round_rate_rps(max(lowest_rps, rate_rps * BUSY_SHARE / max(busy)))
     return rate_rps
+
+
+def unbatched_share(row: Run) -> float:
+    """Return how busy a run's hosts would be if each request had a batch of its own; maybe over 1.
+
+    A busy event loop makes larger batches, so its utilization hardly falls with the rate.
+    """
+    requests_per_batch = row["batch_bytes_mean"] / request_bytes_in_batch(config_of(row))
+    return busy_share(row) * (requests_per_batch if requests_per_batch > 1 else 1)  # It may be nan.
 
 
 def light_limit_rps(search: Search, peak_rps: float) -> float:

@@ -10,6 +10,7 @@ from experiments.analysis import regressions
 from experiments.analysis.reference_rate import reference_order
 from experiments.metrics.run_result import RunResult
 from experiments.runner.planning.windows import unbatched_capacity_rps
+from experiments.runner.search.light_rate import unbatched_share
 from experiments.storage import store
 from experiments.storage.settled import SETTLED_FILE
 from experiments.suite.run_config import BIN_S
@@ -17,6 +18,7 @@ from tests import released
 from tests.properties.drawn import row
 from tests.support.fake_real_hosts import PEAKS_RPS, served
 from tests.support.fake_reproduction import invoke
+from tests.support.results.single_run import row_of
 from tests.support.simulated import point
 
 pytestmark = pytest.mark.system
@@ -58,6 +60,12 @@ def test_a_busy_rate_is_lowered_by_its_own_utilization_and_then_hidden(hosts) ->
         assert price_rate_rps(each) == 500
         assert set(each.runs["arrival_rate_rps"]) == {0, 500, 20_000}
         assert "†" not in "".join(each.table()["latency_ms_p50_marks"])
+
+
+def test_batches_hide_how_busy_a_real_event_loop_would_be() -> None:
+    """Measured on two cores: 50,000 requests/s of 1 kB, in batches of 28."""
+    run = row_of("busy", request_bytes=1000, busiest_share=0.64, batch_bytes_mean=28_160.0)
+    assert unbatched_share(run) == pytest.approx(28 * 0.64, rel=0.02)
 
 
 def test_hosts_that_stay_busy_keep_the_third_rate_with_a_mark(hosts) -> None:
