@@ -52,7 +52,14 @@ def _lower_median(table: ComparisonTable, row: Row) -> Iterator[str]:
     is_whole = not named_by_suite(table.points).gives_rates
     sustained_rps = [point["arrival_rate_rps"] for point in winner.curve.sustained]
     where = _where_lower(lead, covers_winner=is_whole and lead.shared_rps == sustained_rps)
-    yield f"{Names(table).contender(winner.contender)} has the lower median {where}."
+    names, count = Names(table), len(lead.lower_rps)
+    above_rps = lead.shared_rps[count:]
+    if above_rps and not lead.crossover_rps and lead.lower_rps == lead.shared_rps[:count]:
+        # The measured curves cross, but not by more than their noise.
+        other = names.contender((row.baseline if lead.is_first else row).contender)
+        where = _among(lead.lower_rps, lead.shared_rps)
+        where += f", and {other} possibly {_among(above_rps, lead.shared_rps)}"
+    yield f"{names.contender(winner.contender)} has the lower median {where}."
 
 
 def _where_lower(lead: MedianLead, *, covers_winner: bool) -> str:

@@ -34,6 +34,10 @@ def test_curves_that_cross_name_the_rates_around_their_crossover() -> None:
     assert facts(curves(10, 12, 40, 60)) == ["S-Paxos", "crossover", "180", "240"]
 
 
+def test_an_inconclusive_crossing_names_the_rate_at_which_the_other_may_lead() -> None:
+    assert facts(curves(10, 12, 14, 21)) == ["JPaxos", "100", "240", "S-Paxos", "270"]
+
+
 def test_curves_that_never_cross_have_no_crossover() -> None:
     assert facts(curves(10, 10, 11, 12)) == ["JPaxos"]
 
