@@ -24,6 +24,8 @@ class Node(NamedTuple):
     unlike_core_ids: frozenset[int] = frozenset()
     """The cores that are faster or slower than most. Only clients get them."""
     can_pin: bool = True
+    has_cgroup_quota: bool = False
+    """Whether a CPU quota keeps it from using all of its cores."""
 
     @property
     def cores(self) -> float:
@@ -47,6 +49,7 @@ def this_node() -> Node:
         cpu_model=operating_system.cpu_model(),
         unlike_core_ids=core_ids.difference(*operating_system.equal_cores()),
         can_pin=operating_system.is_linux(),
+        has_cgroup_quota=cpu_quota().cores < len(operating_system.allowed_cores()),
     )
 
 

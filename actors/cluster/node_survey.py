@@ -10,6 +10,7 @@ from actors.cluster.code_version import OTHER_CODE_ADVICE
 from actors.cluster.demand import RayNode
 from actors.cluster.errors import ClusterError
 from actors.cluster.inventory import Node, this_node
+from actors.operating_system import allowed_cores
 from actors.runtime.host_meter import Interface, host_cores
 
 TIMEOUT_S = 120.0
@@ -42,4 +43,7 @@ def _within(node: Node, cpus: int) -> Node:
 
 def _this_ray_node() -> Node:
     link_mbit_s = Interface(ray.util.get_node_ip_address()).rate_mbit_s()
-    return this_node()._replace(quota_cores=host_cores(), link_mbit_s=link_mbit_s)
+    cores = host_cores()  # A node may declare a quota that it cannot see.
+    return this_node()._replace(
+        quota_cores=cores, link_mbit_s=link_mbit_s, has_cgroup_quota=cores < len(allowed_cores())
+    )

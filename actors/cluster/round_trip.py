@@ -33,7 +33,7 @@ def round_trip_s(selectors: Sequence[NodeSelector]) -> float:
         return 0.0
     first, *others = ports
     on_first = NodeAffinitySchedulingStrategy(first, soft=False)
-    task = ray.remote(num_cpus=0, max_retries=0)(_median_connect_s)
+    task = ray.remote(num_cpus=0, max_retries=0)(median_connect_s)
     with suppress(RayError):
         peers = [ports[node] for node in others[:PEERS_MAX]]
         return float(
@@ -42,7 +42,8 @@ def round_trip_s(selectors: Sequence[NodeSelector]) -> float:
     return 0.0
 
 
-def _median_connect_s(peers: Sequence[tuple[str, int]]) -> float:
+def median_connect_s(peers: Sequence[tuple[str, int]]) -> float:
+    """Return the median round trip from this node to some ports; 0 if none accepts a connection."""
     times_s = []
     for peer in peers:
         with suppress(OSError):

@@ -11,12 +11,14 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+import msgspec
 import pandas as pd
 import tomli_w
 
 from experiments.schema.suite_membership import is_of_stored_suite
 from experiments.storage import store
 from experiments.storage.table_files import ResultsError
+from experiments.suite.definition import Survey
 
 _SUITE = "suite_toml"
 """The key in `DataFrame.attrs`. It holds a text, because pandas copies attributes at each step."""
@@ -41,6 +43,13 @@ def last_suite(folder: Path | None, runs: pd.DataFrame | None = None) -> dict[st
 def is_of_last_suite(runs: pd.DataFrame, folder: Path) -> "pd.Series[bool]":
     """Return, for each run, whether it has settings of the `last_suite`. Without one, all have."""
     return is_of_stored_suite(runs, last_suite(folder, runs))
+
+
+def last_survey(folder: Path | None, runs: pd.DataFrame | None = None) -> Survey | None:
+    """Return the survey in the `last_suite`, if it has one."""
+    with suppress(ValueError):  # Other programs may have written it.
+        return msgspec.convert(last_suite(folder, runs).get("survey"), Survey)
+    return None
 
 
 def accepted_p99_ms(folder: Path | None, runs: pd.DataFrame | None = None) -> float:

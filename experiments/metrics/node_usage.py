@@ -14,7 +14,13 @@ import numpy as np
 import pandas as pd
 
 from experiments.metrics.measurement_window import in_window, sums_in_window
-from experiments.schema.measures import REAL_LIMITS, quotient
+from experiments.schema.measures import (
+    REAL_LIMITS,
+    SURVEYED_DOWNLINK,
+    SURVEYED_LINK,
+    SURVEYED_UPLINK,
+    quotient,
+)
 from experiments.suite.run_config import RunConfig
 
 QUEUE_BYTES_MIN = 1500
@@ -22,7 +28,7 @@ QUEUE_BYTES_MIN = 1500
 
 _GAUGES = (
     *REAL_LIMITS, "own_node", "has_clients", "quota_cores", "quota_group", "soft_quota",
-    "host_cpu_id",
+    "host_cpu_id", *SURVEYED_LINK,
 )  # fmt: skip
 _COUNTS = (
     "quota_cpu_s", "quota_exhausted_s", "throttled_s", "machine_busy_s", "machine_idle_s",
@@ -31,7 +37,7 @@ _COUNTS = (
 _MEASURED = (
     "quota_share", "throttled_share", "throttled_s", "ray_cores", "machine_share", "link_share",
     "congested_share", "queued_share", "core_wait_share", "own_quota", "network_mbit_s_out",
-    "network_mbit_s_in", "actor_cores", "lost_quota_share",
+    "network_mbit_s_in", "actor_cores", "lost_quota_share", "uplink_mbit_s", "downlink_mbit_s",
 )  # fmt: skip
 _NO_NODES = pd.DataFrame(columns=["host", *_GAUGES, *_MEASURED], dtype=float)
 
@@ -63,7 +69,8 @@ def usage_by_node(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
     - `ray_cores`: the quota used by processes other than the host's actors.
     - `machine_share`: the utilization of all cores of the machine.
     - `core_wait_share`: the share of the time in which the actor was ready, but had no core.
-    - `link_share`: the utilization of the stated rate of the link, in the busier direction.
+    - `uplink_mbit_s`, `downlink_mbit_s`: the stated or the surveyed rate, whichever is lower.
+    - `link_share`: the utilization of these rates, in the busier direction.
     - `congested_share`: the share of the time in which data was queued or acknowledged late.
     - `queued_share`: the share of the time in which data was queued, which no slow reader causes.
     - `network_mbit_s_out`, `network_mbit_s_in`: the traffic of the interface.
@@ -108,6 +115,7 @@ def node_columns(config: RunConfig, counters: pd.DataFrame) -> dict[str, float]:
     return {
         **_hardware_columns(config, counters),
         **{key: float(hosts[key].max()) for key in ("throttled_share", "throttled_s")},
+        **{key: float(hosts[key].min()) for key in SURVEYED_LINK},
         "lost_quota_share": float(hosts["lost_quota_share"].max()),
         "congested_share": float(hosts["congested_share"].max()),
         "ray_cores": float(next(iter(busiest_first["ray_cores"]), math.nan)),
@@ -145,6 +153,10 @@ def _usage_by_actor(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
     used_cores = (sums["quota_cpu_s"] / real_s).where(sums["quota_cpu_s"] > 0)
     actor_cores = nodes["host"].map(actors_s) / real_s
     link_bytes = sums[["interface_bytes_out", "interface_bytes_in"]].max(axis=1)
+    uplink_mbit_s = np.fmin(nodes["link_mbit_s"], nodes[SURVEYED_UPLINK])
+    downlink_mbit_s = np.fmin(nodes["link_mbit_s"], nodes[SURVEYED_DOWNLINK])
+    out_mbit_s = sums["interface_bytes_out"] * 8e-6 / real_s
+    in_mbit_s = sums["interface_bytes_in"] * 8e-6 / real_s
     is_soft = nodes["soft_quota"] > 0
     # Linux also counts the time in which the actor waits for its cgroup's quota.
     wait_s = (sums["core_wait_s"] - sums["quota_exhausted_s"].mask(is_soft, 0.0)).clip(lower=0.0)
@@ -166,9 +178,11 @@ def _usage_by_actor(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
         ray_cores=(used_cores - actor_cores).clip(lower=0.0).where(own_quota).mask(is_soft, 0.0),
         machine_share=sums["machine_busy_s"] / (sums["machine_busy_s"] + sums["machine_idle_s"]),
         core_wait_share=(wait_s / real_s).where(sums["core_wait_s"] > 0),
-        link_share=link_bytes * 8e-6 / real_s / nodes["link_mbit_s"],
+        uplink_mbit_s=uplink_mbit_s,
+        downlink_mbit_s=downlink_mbit_s,
+        link_share=np.fmax(out_mbit_s / uplink_mbit_s, in_mbit_s / downlink_mbit_s),
         congested_share=waits.any(axis=1).groupby(queues["actor"]).mean(),
         queued_share=waits["send_queue_bytes"].groupby(queues["actor"]).mean(),
-        network_mbit_s_out=sums["interface_bytes_out"].where(link_bytes > 0) * 8e-6 / real_s,
-        network_mbit_s_in=sums["interface_bytes_in"].where(link_bytes > 0) * 8e-6 / real_s,
+        network_mbit_s_out=out_mbit_s.where(link_bytes > 0),
+        network_mbit_s_in=in_mbit_s.where(link_bytes > 0),
     )

@@ -80,6 +80,8 @@ class RunResult(NamedTuple):
     cores_kept_awake: float = math.nan
     speed_probe_ms: float = math.nan
     """Both are nan without a soft quota; see `RunMetrics`."""
+    link_capacity_rps: float = math.nan
+    """The throughput that the surveyed links allow; nan if that is not known."""
 
     def measured_config(self, config: RunConfig) -> RunConfig:
         """Return the configuration of the run, with the times of its measurement window."""

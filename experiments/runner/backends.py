@@ -7,10 +7,9 @@ module also checks that the machine or the cluster can execute the live runs.
 from collections.abc import Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, cast
+from typing import cast
 
 from actors.cluster.external_systems.host_node import why_links_cannot_be_cut
-from actors.cluster.inventory import Node
 from actors.cluster.telemetry import LiveMetrics
 from actors.faults import schedule
 from actors.systems import registry
@@ -21,11 +20,9 @@ from experiments.runner.on_ray.placement_floor import PlacementFloor
 from experiments.runner.on_ray.ray_address import find_cluster, warn_of_idle_nodes
 from experiments.runner.simulated.local_pool import LocalWorkerPool, WorkerPool
 from experiments.runner.simulated.simulated_backend import SimulatedBackend
+from experiments.runner.survey.suite_survey import SurveyingBackend
 from experiments.runner.sweep import Backend
 from experiments.suite import RunSpec
-
-if TYPE_CHECKING:
-    from experiments.runner.on_ray.ray_backend import RayBackend
 
 
 @dataclass
@@ -70,10 +67,10 @@ class Backends:
             self._backends[is_live] = self._opened.enter_context(self._create(is_live))
         return self._backends[is_live], runs
 
-    def survey(self, run: RunSpec) -> list[Node]:
-        """Return the nodes that a live run can use, once it is its turn on them."""
+    def open_live(self, run: RunSpec) -> SurveyingBackend:
+        """Return the open backend of a live run, which can also survey its nodes."""
         backend, _ = self.open_next([run])
-        return cast("RayBackend", backend).survey(run.config)
+        return cast("SurveyingBackend", backend)
 
     def close(self) -> None:
         """Close all backends, which ends their processes."""

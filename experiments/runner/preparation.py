@@ -19,7 +19,7 @@ from experiments.errors import InputError
 from experiments.model.capacity import can_saturate
 from experiments.runner.planning import margins
 from experiments.runner.planning.method import Method
-from experiments.runner.planning.sizing import Sizing
+from experiments.runner.planning.sizing import has_real_hosts
 from experiments.schema.validity import is_valid
 from experiments.storage import store
 from experiments.storage.completeness import is_finished
@@ -111,16 +111,17 @@ def _with_defaults_of(folder: Path, suite: Suite) -> Suite:
             revision = revision_of(int(stored.get("revision", 0))).continued_by(suite.revision)
             suite = replace(suite, revision=revision)
             # If no run has succeeded, the user may have repaired the cluster since.
-            if "survey" in stored and is_valid(store.all_runs(folder)).any():
+            if (suite.fills_cpu or "survey" in stored) and is_valid(store.all_runs(folder)).any():
                 return _with_survey_of(msgspec.convert(stored, Suite), suite)
     return suite
 
 
 def _with_survey_of(stored: Suite, suite: Suite) -> Suite:
+    """Return a suite with the sizes, the pinning and the quota that a folder's runs have had."""
     base = suite.base
     if suite.lacks_request_size and "request_bytes" in stored.base:
         base = {**base, "request_bytes": stored.base["request_bytes"]}
-    return replace(suite, survey=stored.survey, base=base)
+    return replace(suite, survey=stored.survey, base=base, fills_cpu=stored.fills_cpu)
 
 
 def _notes(asked: Suite, sweep: PreparedSweep, left_out: Sequence[str]) -> Iterator[str]:
@@ -140,9 +141,8 @@ def _notes(asked: Suite, sweep: PreparedSweep, left_out: Sequence[str]) -> Itera
 def _defaults_of(suite: Suite) -> tuple[list[RunConfig], bool, bool]:
     """Return what a suite's revision decides: points, equalized hosts and the reference rate."""
     points = list(suite.points())
-    has_real_hosts = any(Sizing(point, free=()).has_real_hosts for point in points)
     is_light = bool(suite.load) and suite.rules.prices_at_light_load
-    return points, has_real_hosts and Method.of(suite).is_fair, is_light
+    return points, any(map(has_real_hosts, points)) and Method.of(suite).is_fair, is_light
 
 
 def _notes_on_searches(suite: Suite) -> Iterator[str]:

@@ -31,8 +31,8 @@ from experiments.runner.progress.monitor import ProgressWriter
 from experiments.runner.progress.progress_display import ProgressDisplay, warn_of_other_version
 from experiments.runner.progress.state import CommandProgress
 from experiments.runner.progress.time_estimate import Pace
-from experiments.runner.search.survey import run_to_survey, with_survey
 from experiments.runner.suite_plan import first_stage, placed_runs_of, plan_of, rows_of, searches_of
+from experiments.runner.survey.suite_survey import run_to_survey, with_survey
 from experiments.runner.sweep import Backend, drive, has_changed_files
 from experiments.schema.rows import Run
 from experiments.schema.validity import OK, is_valid_run
@@ -44,6 +44,7 @@ from experiments.storage.store import RUNS_FILE, ResultsWriter
 from experiments.suite import RunSpec, Suite, expand
 from experiments.suite.run_config import RunConfig
 from experiments.terminal import Terminal
+from experiments.text.survey_text import print_survey
 
 
 class FinishedSuite(NamedTuple):
@@ -251,11 +252,14 @@ class Command:
         if all(search.stored.is_settled for search in searches) and not suite.lacks_request_size:
             return suite  # A release without surveys has finished them.
         self._floor.note_runs(placed_runs_of(suite, results))
-        self._show(first_stage(suite, results), results.folder)
+        self._show(first_stage(suite, results), results.folder, "surveying the hardware")
         with with_hint(partial(_resume_hint, suite, results, self._resume_with, None)):
-            suite = with_survey(suite, self._backends.survey(run), run.config)
-        results.save_suite(suite)
-        return suite
+            surveyed = with_survey(suite, self._backends.open_live(run), run.config)
+        results.save_suite(surveyed)
+        print_survey(self._console, suite, surveyed)
+        self._show(first_stage(surveyed, results), results.folder)
+        self._console.print_progress(f"{self._name}: {self._progress.summary}")
+        return surveyed
 
     def _prepare(
         self, plan: Plan, folder: Path, ready: list[RunSpec]
@@ -266,15 +270,18 @@ class Command:
         self._with_own_files.update(run.config for run in runs if run.config.own_files)
         return backend, runs
 
-    def _show(self, plan: Plan, folder: Path) -> None:
-        """Start the progress bar and file with a plan, or continue them with it."""
+    def _show(self, plan: Plan, folder: Path, activity: str = "") -> None:
+        """Start the progress bar and file with a plan, or continue them with it.
+
+        The command's first line has the plan's estimate, or an `activity` that must precede that.
+        """
         begins_planned_suite = self._planned.pop(folder, None) is not None
         later = chain.from_iterable(self._planned.values())
         self._progress.follow(plan, later, folder.relative_to(self._folder).as_posix())
         if not self.has_run:
             self.has_run = True
-            place = describe_place(self._address)
-            self._console.print_progress(f"{self._name}: {self._progress.summary}, {place}")
+            summary, place = activity or self._progress.summary, describe_place(self._address)
+            self._console.print_progress(f"{self._name}: {summary}, {place}")
             progress_file.forget_jobs(self._folder)
             progress_file.mark_unfinished(self._folder, is_tuning=self._is_tuning)
             self._opened.enter_context(self._monitor)

@@ -28,6 +28,7 @@ from experiments.metrics.group_leaders import imbalance
 from experiments.metrics.redundancy import replicas_behind
 from experiments.metrics.run_metrics import run_metrics
 from experiments.metrics.run_result import RunResult
+from experiments.metrics.surveyed_links import with_surveyed_links
 from experiments.model.capacity import capacity
 from experiments.runner.events import Advanced, Ended, Retrying, RunEvent, Started
 from experiments.runner.observer import SweepObserver
@@ -190,6 +191,7 @@ def _store(
 ) -> Run:
     """Store a result and return its row. If it cannot be processed, store the run as failed."""
     try:
+        measured = with_surveyed_links(run.config, measured, suite.survey)
         row = row_of(suite, run, measured, provenance)
         results.save_evidence(run.run_id, measured.evidence)
         results.save_run(row, measured.tables)

@@ -18,6 +18,11 @@ from experiments.schema.phases import PHASES
 REAL_LIMITS = ("host_cores", "link_mbit_s")
 """The limits of a host that are not modelled, as far as its actors know them."""
 
+SURVEYED_UPLINK: Final = "surveyed_uplink_mbit_s"
+SURVEYED_DOWNLINK: Final = "surveyed_downlink_mbit_s"
+SURVEYED_LINK = (SURVEYED_UPLINK, SURVEYED_DOWNLINK)
+"""The rates that the folder's survey has measured. Being noisy, they do not identify hardware."""
+
 
 MEDIAN = "latency_ms_p50"
 P99 = "latency_ms_p99"
@@ -208,6 +213,7 @@ DIAGNOSTICS = (
     "imbalance_loss_share", "own_node", "ray_cores", "throttled_share", "throttled_s",
     "congested_share", "client_link_share", "dissemination_full_share", "disk_busy_share",
     "host_cpu_id", "lost_quota_share", "cores_kept_awake", "speed_probe_ms",
+    *SURVEYED_LINK, "link_capacity_rps",
 )  # fmt: skip
 """Further numbers of a run, by which it is judged."""
 

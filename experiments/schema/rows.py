@@ -91,6 +91,9 @@ class RunOrPoint(SettingColumns, _Measures):
     bottleneck: str
     host_cores: float
     link_mbit_s: float
+    surveyed_uplink_mbit_s: float
+    surveyed_downlink_mbit_s: float
+    link_capacity_rps: float
     own_node: float
     ray_cores: float
     nodes: int

@@ -95,6 +95,7 @@ def _possible_values(suite: Suite, case: str, *names: str) -> Mapping[str, Seque
     # Only open loops have their clients planned, so that default remains possible.
     values |= {key: [CHOSEN] if key in WINDOWS else [*values[key], CHOSEN] for key in rules.planned}
     values |= {key: [*values[key], AUTO] for key in rules.derived}
+    values["soft_quota_cores"].append(suite.quota_cores)
     # A value in the suite replaces the default. A case overrides an axis, and an axis the base.
     given = {**suite.base, "case": case, "tuned": suite.searches_peaks, **cases[case]}
     values |= {key: [value] for key, value in given.items()}

@@ -41,6 +41,7 @@ class _Listed(msgspec.Struct):
     reference_rate_rps: float = 0.0
     p99_limit_ms: float = 0.0
     fills_link: bool = False
+    fills_cpu: bool = False
     revision: int = 0
 
 
@@ -63,6 +64,7 @@ class Named(NamedTuple):
     stored_rate_rps: float = 0.0
     """The reference rate that the runner has chosen for the folder, or 0."""
     prices_at_light_load: bool = False
+    fills_cpu: bool = False
 
     @property
     def order(self) -> tuple[str, ...]:
@@ -84,7 +86,7 @@ def remember(table: pd.DataFrame, suite: Mapping[str, Any], stored_rate_rps: flo
     named = Named(tuple(listed.axes), *shown, *loads, listed.fills_link, gives_rates)
     is_light = revision_of(listed.revision).prices_at_light_load
     named = named._replace(stored_rate_rps=stored_rate_rps, prices_at_light_load=is_light)
-    _attach(table, named._replace(p99_limit_ms=listed.p99_limit_ms))
+    _attach(table, named._replace(p99_limit_ms=listed.p99_limit_ms, fills_cpu=listed.fills_cpu))
 
 
 def _attach(table: pd.DataFrame, named: Named) -> None:

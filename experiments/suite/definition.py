@@ -15,6 +15,7 @@ import msgspec
 import tomli_w
 from msgspec.structs import asdict, replace
 
+from actors.cluster.links import Link
 from actors.systems.registry import find_protocol, is_system
 from experiments.suite.derived import FOLLOWERS, SOURCES, derived_defaults, followers_of
 from experiments.suite.links import with_tied_downlink
@@ -25,6 +26,7 @@ from experiments.suite.run_config import (
     RunLength,
     Value,
     can_end_early,
+    conflicts,
     digest_own_files,
     implied,
 )
@@ -78,7 +80,13 @@ def _with_derived_defaults(config: RunConfig, keys: Collection[str]) -> RunConfi
     return replace(config, **{key: value for key, value in defaults.items() if key in keys})
 
 
-class Survey(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+def with_soft_quota(config: RunConfig, cores: float) -> RunConfig:
+    """Return a point with a soft quota, unless its hosts are modelled or cannot have one."""
+    limited = replace(config, soft_quota_cores=cores)
+    return limited if config.is_unmodelled and not any(conflicts(limited)) else config
+
+
+class Survey(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
     """What the nodes allowed when a search began on unmodelled hosts."""
 
     can_pin: bool
@@ -86,7 +94,13 @@ class Survey(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
     client_actors_max: Annotated[int, msgspec.Meta(ge=1)]
     """How many client actors have a core each."""
     link_mbit_s: Annotated[float, msgspec.Meta(ge=0)] = 0.0
-    """The lowest link rate that a node for hosts states; 0 = unknown."""
+    """The lowest rate of a host's link, as measured or else as its node states; 0 = unknown."""
+    soft_quota_cores: Annotated[float, msgspec.Meta(ge=0)] = 0.0
+    """The quota that `fills_cpu` gives to hosts; 0 = none."""
+    failure: str = ""
+    """Why the nodes or their links could not be surveyed."""
+    links: tuple[Link, ...] = ()
+    """The measured links of the largest run's nodes. One machine has none."""
 
 
 class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -120,6 +134,8 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """With `load = "auto"`, compare the highest request rates within this p99; 0 = the peaks."""
     fills_link: bool = False
     """With `load = "auto"`, whether a missing `request_bytes` is sized to fill the nodes' links."""
+    fills_cpu: bool = False
+    """With `load = "auto"`, whether hosts get a soft quota if their CPUs need it to saturate."""
     p99_ms_max: float = math.inf
     """The highest p99 latency that `paxoscope tune` accepts."""
     revision: int = REVISION
@@ -164,6 +180,11 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         """Whether it `fills_link`, and neither the user nor a survey has sized its requests."""
         is_given = any(self.values_of("request_bytes", case) for case in self.cases or [""])
         return self.fills_link and not is_given
+
+    @property
+    def quota_cores(self) -> float:
+        """The default of `soft_quota_cores`, which its survey has chosen for `fills_cpu`."""
+        return self.survey.soft_quota_cores if self.survey else 0.0
 
     def values_of(self, key: str, case: str = "") -> list[Value]:
         """Return the values that the suite gives a setting in a case; none for the default."""
@@ -233,6 +254,8 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         rules = self.rules
         config = msgspec.convert({**rules.defaults, **stated}, RunConfig)
         config = _with_derived_defaults(config, rules.derived - stated.keys())
+        if self.quota_cores and "soft_quota_cores" not in stated:
+            config = with_soft_quota(config, self.quota_cores)
 
         if "run_length" not in settings:
             config = replace(config, run_length=self._default_run_length(config, settings))

@@ -326,6 +326,7 @@ _TOP_LEVEL_KEYS: Mapping[str, _TopLevelKey] = {
         Annotated[float, Meta(ge=0, le=1e6)], "a number of milliseconds from 0 to 1,000,000"
     ),
     "fills_link": _TopLevelKey(bool, "true or false"),
+    "fills_cpu": _TopLevelKey(bool, "true or false"),
     "survey": _TopLevelKey(Survey | None, "left out, because Paxoscope writes it"),
     "revision": _TopLevelKey(Annotated[int, Meta(ge=0, le=REVISION)], f"0 to {REVISION}"),
     "p99_ms_max": _TopLevelKey(Annotated[float, Meta(gt=0)], "a positive number"),

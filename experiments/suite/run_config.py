@@ -177,6 +177,11 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
     ] = ""
 
     @property
+    def is_unmodelled(self) -> bool:
+        """Whether its hosts are real processes, without any modelled limit."""
+        return self.backend != "simulation" and not self.is_modelled
+
+    @property
     def load_s(self) -> float:
         """Time that the clients run, in seconds."""
         return self.warmup_s + self.duration_s + self.cooldown_s

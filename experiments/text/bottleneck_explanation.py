@@ -20,7 +20,7 @@ from experiments.metrics.bottlenecks.host_resources import (
 from experiments.metrics.bottlenecks.unequal_hosts import utilization_by_host
 from experiments.metrics.host_usage import follow_leader, usage_by_role
 from experiments.metrics.measurement_window import in_window, measured_window
-from experiments.schema.bottleneck import Cause, cause_of, is_peak, is_unsustainable
+from experiments.schema.bottleneck import LINKS, Cause, cause_of, is_peak, is_unsustainable
 from experiments.schema.bottleneck_names import describe_bottleneck, describe_doubt
 from experiments.schema.rows import Run, is_external
 
@@ -51,6 +51,8 @@ def explain(run: Run, counters: pd.DataFrame) -> BottleneckSummary:
             sentences.append(_compare_with_capacity(run))
         by_role = follow_leader(utilization_by_host(run, counters), counters, *window)
         sentences += _describe_utilization(by_role, list(capacities))
+    if cause_of(run) in LINKS and run.get("link_capacity_rps", math.nan) > 0:
+        sentences.append(_compare_with_links(run))
     sentences += _describe_real_limits(run)
     if cause_of(run) is Cause.UNKNOWN:
         reason = "faults were injected" if run["faults"] else "no request was answered"
@@ -100,6 +102,14 @@ def _compare_with_capacity(run: Run) -> str:
     return (
         f"The computed capacity is {format_three_digits(run['capacity_rps'])} requests/s. "
         f"This run reached {_format_share(reached)} of that."
+    )
+
+
+def _compare_with_links(run: Run) -> str:
+    capacity_rps = run["link_capacity_rps"]
+    return (
+        f"The measured links allow {format_three_digits(capacity_rps)} requests/s. "
+        f"This run reached {_format_share(run['throughput_rps'] / capacity_rps)} of that."
     )
 
 

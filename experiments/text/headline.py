@@ -9,7 +9,7 @@ from experiments.analysis.comparison_table.ratio_map import RatioMap
 from experiments.analysis.comparison_table.table import ComparisonTable
 from experiments.analysis.sweep import Sweep
 from experiments.analysis.sweep_pair import SweepPair
-from experiments.text import tags
+from experiments.text import real_peaks, tags
 from experiments.text.answer_line import answer_line
 from experiments.text.caveats import sweep_caveats
 from experiments.text.change_phrase import change_phrase
@@ -18,7 +18,7 @@ from experiments.text.map_texts import MapTexts
 from experiments.text.tags import Tag
 
 WORDS_MAX = 35
-"""The headline's word budget, without `curve_sentences`. Conditions get what is left."""
+"""The headline's word budget, without its sentences on latency. Conditions get what is left."""
 
 
 class Headline(NamedTuple):
@@ -47,19 +47,21 @@ def headline_of(sweep: Sweep, table: ComparisonTable | None) -> Headline:
         Tag(each.label, "warning", each.detail, each.fix) for each in sweep_caveats(sweep, table)
     ]
     about_runs += tags.without_effect(table)
+    about_runs += [*tags.slower_nodes(sweep), *real_peaks.link_capacity_tags(table)]
     idle = (
         f"The axis {each.key} has no effect; {each.remedy}"
         for each in table.unaffected
         if each.are_all
     )
     found = answer(table)
-    line = joined(_answer_line(sweep, table, found), *idle)
+    line = joined(real_peaks.missed_bottleneck(table), _answer_line(sweep, table, found), *idle)
     conditions = tags.conditions(table.points)
     needed = [title, line, *(tag.text for tag in about_runs)]
     shown = len(conditions)
     while shown and count_words(" ".join([*needed, *conditions[:shown]])) > WORDS_MAX:
         shown -= 1
     line = joined(line, *curve_sentences(table, found))  # Their rates need the conditions.
+    line = joined(line, *real_peaks.peak_latencies(table))
     return Headline(title, [*map(Tag, conditions[:shown]), *about_runs], conditions[shown:], line)
 
 

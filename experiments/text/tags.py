@@ -6,10 +6,12 @@ from typing import Literal, NamedTuple
 
 import pandas as pd
 
-from actors.notation.formatting import counted, listed
+from actors.cluster.links import CLEARLY_SLOWER_FACTOR, slower_links
+from actors.notation.formatting import counted, format_rounded, listed
 from actors.protocols.config import CPU_COSTS
 from experiments.analysis.comparison_table.table import ComparisonTable
 from experiments.analysis.estimates.ratio import TIE_SHARE
+from experiments.analysis.last_suite import last_survey
 from experiments.analysis.real_cores import CoreKind, cores_by_kind
 from experiments.analysis.regions import place_in_regions
 from experiments.analysis.sweep import Sweep
@@ -17,7 +19,7 @@ from experiments.analysis.variation import executes_on_all_cores
 from experiments.analysis.warnings.fixes import Fix
 from experiments.metrics.bottlenecks.host_resources import OF_THE_MODEL
 from experiments.metrics.host_usage import has_single_leader
-from experiments.schema.measures import THROUGHPUT
+from experiments.schema.measures import SURVEYED_LINK, THROUGHPUT
 from experiments.schema.peak_roles import TRIAL, as_asked
 from experiments.schema.points import CHOSEN
 from experiments.schema.rows import points_in
@@ -29,6 +31,7 @@ from experiments.text import setting_names
 from experiments.text.curve_sentences import limit_phrase
 from experiments.text.numbers import TIMES
 from experiments.text.places import place_name
+from experiments.text.survey_text import slower_link_sentence
 
 Tone = Literal["plain", "good", "warning", "error"]
 
@@ -224,7 +227,10 @@ def _real_place(runs: pd.DataFrame) -> str:
 def _real_limits(runs: pd.DataFrame) -> Iterator[str]:
     """Yield the real link rates and the cores of the hosts."""
     rates = runs["link_mbit_s"]
-    if rates.any():
+    slowest_mbit_s = float(runs[list(SURVEYED_LINK)].min().min())
+    if slowest_mbit_s > 0 and not rates.min() <= CLEARLY_SLOWER_FACTOR * slowest_mbit_s:
+        yield f"slowest link {format_rounded(slowest_mbit_s, 2)} Mbit/s"
+    elif rates.any():
         texts = setting_names.value_texts("egress_mbit_s", sorted(rates.dropna().unique()))
         yield f"{listed(texts.values(), 'or')} links{_unless_all(rates)}"
     yield from _real_cores(runs)
@@ -272,6 +278,13 @@ def _outcomes(runs: pd.DataFrame, *, is_undecided: bool) -> Iterator[Tag]:
         yield Tag(f"{total}, safety check inconclusive", "warning")
     else:
         yield Tag(f"{total}, all safe" if len(runs) > 1 else f"{total}, safe", "good")
+
+
+def slower_nodes(sweep: Sweep) -> Iterator[Tag]:
+    """Yield a tag for each node whose link the sweep's survey has found to be slower."""
+    survey = last_survey(sweep.folder, sweep.all_runs)
+    for link, share in slower_links(survey.links if survey else ()):
+        yield Tag(f"slow link at {link.address}", "warning", slower_link_sentence(link, share))
 
 
 def without_effect(table: ComparisonTable) -> Iterator[Tag]:

@@ -10,6 +10,7 @@ import pandas as pd
 import pytest
 
 from actors.cluster.inventory import Node
+from actors.cluster.links import Link
 from experiments.metrics.run_result import RunResult
 from experiments.runner.backends import Backends
 from experiments.runner.events import Ended, RunEvent, Started
@@ -84,6 +85,9 @@ class FakeBackend:
 
     def survey(self, _: RunConfig) -> list[Node]:
         return [self._node]
+
+    def measure_links(self, _: RunConfig) -> list[Link]:
+        return []
 
     def run_all(self, runs: Iterable[RunSpec]) -> Iterator[RunEvent]:
         assert self.is_open

@@ -31,7 +31,8 @@ DEFAULTS = Suite(name="defaults")
 REFERENCE_RATE = "reference_rate_rps"
 
 _UNEDITABLE_KEYS = (
-    "revision", "p99_ms_max", "subject", "measure", "percentile", "fills_link", REFERENCE_RATE,
+    "revision", "p99_ms_max", "subject", "measure", "percentile", "fills_link", "fills_cpu",
+    REFERENCE_RATE,
 )  # fmt: skip
 """The keys of a suite that have no field. The form keeps their values."""
 

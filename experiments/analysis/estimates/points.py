@@ -14,7 +14,7 @@ from experiments.analysis.estimates import duets, noise, precision
 from experiments.analysis.estimates.estimate import ENDS
 from experiments.analysis.estimates.rate_gap import RATE_GAP, rate_gaps
 from experiments.schema import measures
-from experiments.schema.measures import REAL_LIMITS
+from experiments.schema.measures import REAL_LIMITS, SURVEYED_LINK
 from experiments.schema.points import FOLDER, POINT, varying
 from experiments.schema.rows import Point, Run, as_point
 from experiments.schema.validity import is_valid
@@ -35,7 +35,8 @@ def aggregate_repeats(runs: pd.DataFrame) -> pd.DataFrame:
     """
     valid = duets.with_duet_columns(runs[is_valid(runs)])
     by_point = valid.groupby(varying(valid, POINT), sort=False, dropna=False)
-    of_weakest_hosts = (*REAL_LIMITS, "own_node", "nodes", "system_version", duets.SERIES)
+    limits = (*REAL_LIMITS, *SURVEYED_LINK, "link_capacity_rps")
+    of_weakest_hosts = (*limits, "own_node", "nodes", "system_version", duets.SERIES)
     aggregations = {
         "dilation": "max",
         "run_length": "first",

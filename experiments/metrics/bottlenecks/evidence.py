@@ -43,7 +43,7 @@ from experiments.schema.bottleneck import (
     Cause,
     Place,
 )
-from experiments.schema.measures import REAL_LIMITS
+from experiments.schema.measures import REAL_LIMITS, SURVEYED_LINK
 from experiments.schema.rows import Run, as_run, cell, is_external
 from experiments.suite.run_config import RunConfig, config_of
 
@@ -170,7 +170,7 @@ def _measure_unmodelled(
     usage = hosts.copy()
     usage.update(nodes[nodes["is_of_one_host"]])
     busiest_actor_cores = physical_cores.groupby(host_of_actor).max().reindex(hosts.index)
-    utilizations = _shares_of_stated_limits(
+    utilizations = _shares_of_known_limits(
         run, usage, nodes[nodes["has_host"]], busiest_actor_cores
     )
 
@@ -195,11 +195,12 @@ def _without_cpu_behind_full_link(utilizations: Utilizations) -> Utilizations:
     return utilizations
 
 
-def _shares_of_stated_limits(
+def _shares_of_known_limits(
     run: Run, usage: pd.DataFrame, host_nodes: pd.DataFrame, busiest_actor_cores: "pd.Series[float]"
 ) -> Utilizations:
-    """Return each host's usage as a share of the cores and the link rate that its node states."""
-    limits = host_nodes[[*REAL_LIMITS, "ray_cores"]].reindex(usage.index).to_dict("records")
+    """Return each host's usage as a share of the cores and the link rates of its node."""
+    keys = [*REAL_LIMITS, *SURVEYED_LINK, "ray_cores"]
+    limits = host_nodes[keys].reindex(usage.index).to_dict("records")
     available = [capacities(as_run({**run, **of_host})) for of_host in limits]
     shares = usage[list(USAGE)] / pd.DataFrame(available, usage.index)
     quota_shares = host_nodes.loc[host_nodes["has_quota_of_one_host"], "quota_share"]
@@ -217,14 +218,14 @@ def _links_by_congestion(usage: pd.DataFrame, nodes: pd.DataFrame) -> tuple[Util
 
     A link is in use for about the share of the time in which data waits for it, whatever rate it
     states. A queue does not show which link on the path is slow. So the link with the most traffic,
-    relative to its stated rate if rates are known, is assumed to be full. An uplink is full only if
+    relative to its rate if rates are known, is assumed to be full. An uplink is full only if
     its own host waits, and a downlink only if another node does.
     """
     host_nodes, client_nodes = nodes[nodes["has_host"]], nodes[~nodes["has_host"]]
     traffic = usage[["network_mbit_s_out", "network_mbit_s_in"]]
-    rates_mbit_s = host_nodes["link_mbit_s"].reindex(usage.index)
-    if rates_mbit_s.notna().all():
-        traffic = traffic.div(rates_mbit_s, axis=0)
+    rates_mbit_s = host_nodes[["uplink_mbit_s", "downlink_mbit_s"]].reindex(usage.index)
+    if rates_mbit_s.notna().all(axis=None):
+        traffic = traffic / rates_mbit_s.set_axis(traffic.columns, axis=1)
     share_of_most_traffic = traffic / traffic.max().max()
     client_link_share = client_nodes["link_share"].max()
 

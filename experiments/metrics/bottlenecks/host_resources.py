@@ -1,15 +1,18 @@
 """How much CPU and bandwidth each host of a run has, whether modelled or real.
 
 A modelled host's limits are settings of the run. A real host's are recorded in the
-columns `host_cores` and `link_mbit_s`.
+columns `host_cores` and `link_mbit_s`, and in the two columns of its surveyed link.
 """
 
 import math
 from collections.abc import Mapping
 from typing import NamedTuple
 
+import numpy as np
+
 from actors.protocols.config import CPU_COSTS
 from experiments.schema.bottleneck import Cause
+from experiments.schema.measures import SURVEYED_DOWNLINK, SURVEYED_UPLINK
 from experiments.schema.rows import RunOrPoint, cell, is_external
 
 RAY_CORES = 0.05
@@ -47,11 +50,13 @@ def capacities(row: RunOrPoint) -> dict[str, float]:
     modelled_cores = row["modelled_cores"] if models_cpu else 0
     # Beside a modelled link or disk, only a soft quota limits the CPU.
     real_cores = _usable_cores(row) if has_real_hosts(row) else row["soft_quota_cores"]
-    link_mbit_s = float(row.get("link_mbit_s", math.nan))
+    stated_mbit_s = row.get("link_mbit_s", math.nan)
+    uplink_mbit_s = float(np.fmin(stated_mbit_s, row.get(SURVEYED_UPLINK, math.nan)))
+    downlink_mbit_s = float(np.fmin(stated_mbit_s, row.get(SURVEYED_DOWNLINK, math.nan)))
     return {
         "cpu_cores": _first_limit(modelled_cores, real_cores),
-        "network_mbit_s_out": _first_limit(row["egress_mbit_s"], link_mbit_s),
-        "network_mbit_s_in": _first_limit(row["ingress_mbit_s"], link_mbit_s),
+        "network_mbit_s_out": _first_limit(row["egress_mbit_s"], uplink_mbit_s),
+        "network_mbit_s_in": _first_limit(row["ingress_mbit_s"], downlink_mbit_s),
     }
 
 

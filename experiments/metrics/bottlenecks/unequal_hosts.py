@@ -13,7 +13,7 @@ from experiments.metrics.host_usage import USAGE, usage_by_host
 from experiments.metrics.measurement_window import in_window, measured_window
 from experiments.model.capacity import BALANCE_TOLERANCE, SPEED_OF_RESOURCE
 from experiments.schema.bottleneck import Bottleneck, Place
-from experiments.schema.measures import REAL_LIMITS
+from experiments.schema.measures import REAL_LIMITS, SURVEYED_LINK
 from experiments.schema.rows import Run, as_run
 from experiments.suite.run_config import config_of
 
@@ -63,6 +63,7 @@ def utilization_by_host(run: Run, counters: pd.DataFrame) -> pd.DataFrame:
 def _measured_speeds(run: Run, counters: pd.DataFrame) -> HostSpeeds:
     """Return the speeds of real hosts relative to the fastest; 1 if nearly as fast."""
     limits = _measured_limits(run, counters)
+    limits = limits.assign(link_mbit_s=limits[["link_mbit_s", *SURVEYED_LINK]].min(axis=1))
     shares = limits / limits.max()
     shares = shares.where(BALANCE_TOLERANCE * shares < 1, 1.0)
     return dict(
@@ -71,7 +72,8 @@ def _measured_speeds(run: Run, counters: pd.DataFrame) -> HostSpeeds:
 
 
 def _measured_limits(run: Run, counters: pd.DataFrame) -> pd.DataFrame:
-    """Return the `REAL_LIMITS` of the hosts that have measured them, at their highest."""
-    samples = counters.reindex(columns=["host", "time_s", *REAL_LIMITS])
+    """Return the real limits of the hosts that have measured them, at their highest."""
+    keys = [*REAL_LIMITS, *SURVEYED_LINK]
+    samples = counters.reindex(columns=["host", "time_s", *keys])
     samples = in_window(samples[samples["host"] >= 0], *measured_window(run))
-    return samples.dropna(subset="host_cores").groupby("host")[list(REAL_LIMITS)].max()
+    return samples.dropna(subset="host_cores").groupby("host")[keys].max()

@@ -10,7 +10,14 @@ from typing import NamedTuple, Self
 import msgspec
 
 from actors.cluster.inventory import Node, client_nodes
-from experiments.runner.planning.fairness import machine_cores, slowest_link_mbit_s, usable_cores
+from experiments.runner.planning.fairness import (
+    MACHINE_SHARE,
+    QUOTA_MAX,
+    client_cores,
+    machine_cores,
+    slowest_link_mbit_s,
+    usable_cores,
+)
 from experiments.suite.run_config import QUOTA_CORES_MIN
 
 HOST_COUNTS = (3, 5, 7, 9, 11)
@@ -24,12 +31,6 @@ QUOTA_MIN = 0.045
 
 With less, idle overhead takes a noticeable part of the quota, and batches leave before they fill.
 """
-
-QUOTA_MAX = 0.5
-"""The largest soft quota. Nearer a whole core, one thread could not make up for late wake-ups."""
-
-MACHINE_SHARE = 0.8
-"""The share of one machine that hosts and clients may use together."""
 
 LINKED_HOST_CORES = 0.15
 """The cores that a test bed needs per host and client, if slow links are the bottleneck."""
@@ -97,14 +98,6 @@ class Hardware(msgspec.Struct, frozen=True, kw_only=True):
             spare = []
         fields = [name for name in self.__struct_fields__ if name not in spare]
         return [name for name in fields if getattr(self, name) != getattr(other, name)]
-
-
-def client_cores(hosts: int) -> int:
-    """Return the cores that clients need to saturate S-Paxos on hosts with one core each.
-
-    They use about 2 cores for 3 hosts, and 3.3 for 7. The rest is for Ray and the command.
-    """
-    return hosts // 2 + 2
 
 
 def cores_needed(hosts: int) -> int:

@@ -12,6 +12,7 @@ from experiments.errors import InputError, RunFailed
 from experiments.reproduction.real_hosts import hardware
 from experiments.reproduction.real_hosts.hardware import HOST_COUNTS, Hardware, Setup
 from experiments.runner.on_ray.ray_address import find_cluster
+from experiments.runner.planning.fairness import client_cores
 from experiments.runner.progress.machine_pace import least_slowness
 from experiments.suite.run_config import RunConfig
 from experiments.testbed import network
@@ -58,7 +59,7 @@ def nodes_of_cluster(cluster: str, hosts: int) -> list[Node]:
 
     for_hosts = NodeSelector.parse(RunConfig().host_labels)
     for_clients = NodeSelector.parse(RunConfig().client_labels)
-    demand = Demand((for_hosts,) * hosts, for_clients, hardware.client_cores(hosts), is_pinned=True)
+    demand = Demand((for_hosts,) * hosts, for_clients, client_cores(hosts), is_pinned=True)
     lease = NodeLease()
     with RayConnection(cluster):
         try:
@@ -91,7 +92,7 @@ def _hardware_of_cluster(nodes: Sequence[Node]) -> Hardware:
         raise InputError(
             f"the cluster is too small to measure: host nodes have {for_hosts}, and client nodes "
             f"{for_clients}, on {machines}; 3 hosts need a physical core each, and their clients "
-            f"{hardware.client_cores(3)} more (proportionally less with a CPU quota)"
+            f"{client_cores(3)} more (proportionally less with a CPU quota)"
         )
     return found
 

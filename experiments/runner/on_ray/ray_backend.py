@@ -21,6 +21,7 @@ from actors.cluster.errors import ClusterError
 from actors.cluster.external_systems.system_cluster import SystemCluster
 from actors.cluster.external_systems.system_lifecycle import SYSTEM_ACTORS
 from actors.cluster.inventory import Node, this_node
+from actors.cluster.links import Link
 from actors.cluster.node_agent import NodeAgents
 from actors.cluster.node_selector import NodeSelector
 from actors.cluster.null_actor import NULL_ACTORS
@@ -106,16 +107,20 @@ class RayBackend:
             self._pool.shut_down()
 
     def survey(self, config: RunConfig) -> list[Node]:
-        """Wait for a run's nodes and describe them; return none if that is impossible."""
+        """Wait for a run's nodes and describe them; none if it cannot fit. Raise ClusterError."""
         if self._connection.is_own:
             return [this_node()]
         with noticing_lost_head():
             self._nodes.prepare([config])
-            try:
-                return self._nodes.survey(config)
-            except ClusterError as error:
-                _log.warning("The hosts will not be pinned, because %s", error)
-                return []
+            return self._nodes.survey(config)
+
+    def measure_links(self, config: RunConfig) -> list[Link]:
+        """Wait for a run's nodes and measure the links between them. Raise ClusterError."""
+        if self._connection.is_own:
+            return []
+        with noticing_lost_head():
+            self._nodes.prepare([config])
+            return self._nodes.measure_links(config)
 
     def run_all(self, runs: Iterable[RunSpec]) -> Iterator[RunEvent]:
         """Execute runs one at a time, since each needs the machines for itself.

@@ -7,7 +7,7 @@ from functools import cached_property
 from itertools import chain
 from typing import NamedTuple
 
-from actors.cluster import cluster_status, node_survey, ray_nodes
+from actors.cluster import cluster_status, link_survey, node_survey, ray_nodes
 from actors.cluster.autoscaler import NodeLease
 from actors.cluster.demand import (
     BusyCpus,
@@ -20,6 +20,7 @@ from actors.cluster.demand import (
 )
 from actors.cluster.inventory import Node
 from actors.cluster.layout import Layout, are_clients_apart, lay_out, nodes_of
+from actors.cluster.links import Link
 from actors.cluster.node_locks import NodeLocks
 from actors.cluster.node_selector import NodeSelector, parse_for_hosts
 from actors.cluster.placement import PlacementConfig
@@ -171,6 +172,14 @@ class SweepNodes:
             node._replace(takes_hosts=name in layout.hosts, takes_clients=name in for_clients)
             for name, node in node_survey.describe(used).items()
         ]
+
+    def measure_links(self, config: RunConfig) -> list[Link]:
+        """Measure the links of the nodes that `prepare` has locked. Raise ClusterError."""
+        choice = self._choice_for([config])
+        if not choice.layouts:
+            return []
+        ray_ports = ray_nodes.ports([NodeSelector()])
+        return link_survey.measure_links(choice.layouts[0], ray_ports, self._sweep)
 
     def release(self) -> None:
         """Let other sweeps use the nodes, and an autoscaled cluster shrink again."""

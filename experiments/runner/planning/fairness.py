@@ -12,8 +12,15 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
 from actors.cluster.inventory import Node
+from actors.cluster.links import Link
 from experiments.suite.definition import Survey
 from experiments.suite.run_config import Value
+
+QUOTA_MAX = 0.5
+"""The largest soft quota. Nearer a whole core, one thread could not make up for late wake-ups."""
+
+MACHINE_SHARE = 0.8
+"""The share of one machine that hosts and clients may use together."""
 
 _LARGE_REQUESTS_PER_S = 4000
 """Requests are sized to fill a link at this rate or less, as far as the sizes allow."""
@@ -39,7 +46,9 @@ def slowest_link_mbit_s(nodes: Iterable[Node]) -> float | None:
     return min(known, default=None)
 
 
-def survey_of(nodes: Sequence[Node], hosts: int, quota_cores: float = 0.0) -> Survey:
+def survey_of(
+    nodes: Sequence[Node], hosts: int, quota_cores: float = 0.0, links: Sequence[Link] = ()
+) -> Survey:
     """Return what some hosts and their clients can have on the nodes that they will use.
 
     Hosts with a soft quota take only that much, and are not pinned.
@@ -57,7 +66,37 @@ def survey_of(nodes: Sequence[Node], hosts: int, quota_cores: float = 0.0) -> Su
         and all(node.with_equal_cores().cores >= hosts_per_node for node in for_hosts)
         and min(spare_cores, usable_cores(nodes) - hosts) >= 1
     )
-    return Survey(can_pin, max(1, math.floor(spare_cores)), slowest_link_mbit_s(nodes) or 0.0)
+    measured_mbit_s = min((link.mbit_s for link in links if link.hosts), default=None)
+    link_mbit_s = measured_mbit_s or slowest_link_mbit_s(nodes) or 0.0
+    return Survey(can_pin, max(1, math.floor(spare_cores)), link_mbit_s, links=tuple(links))
+
+
+def client_cores(hosts: int) -> int:
+    """Return the cores that clients need to saturate S-Paxos on hosts with one core each.
+
+    They use about 2 cores for 3 hosts, and 3.3 for 7. The rest is for Ray and the command.
+    """
+    return hosts // 2 + 2
+
+
+def host_cores(nodes: Sequence[Node], hosts: int) -> float:
+    """Return the share of a core that each host can have for itself; 1 for a whole core.
+
+    Clients on the machine of a host need cores too, in proportion to the hosts' share.
+    """
+    nodes_for_hosts = sum(node.takes_hosts for node in nodes)
+    shares = []
+    for machine in {node.machine for node in nodes if node.takes_hosts}:
+        on_machine = [node for node in nodes if node.machine == machine]
+        own_nodes = sum(node.takes_hosts for node in on_machine)
+        needed_cores = min(hosts, own_nodes * math.ceil(hosts / nodes_for_hosts))
+        if any(node.takes_clients for node in on_machine):
+            needed_cores += client_cores(hosts)
+        shares.append(usable_cores(on_machine) / needed_cores)
+    share = min(shares, default=1.0)
+    if share >= 1 and survey_of(nodes, hosts).can_pin:
+        return 1.0
+    return min(MACHINE_SHARE * share, QUOTA_MAX)
 
 
 def machine_cores(nodes: Iterable[Node]) -> int:

@@ -23,9 +23,12 @@ from experiments.model.capacity import (
     request_bytes_in_batch,
     usage_per_host,
 )
+from experiments.model.link_capacity import link_capacity_rps
 from experiments.runner.planning import margins
+from experiments.runner.planning.load import capacity_of, expected_load
 from experiments.runner.planning.path import longest_round_trip_s, request_path, saturated_sync_s
 from experiments.runner.planning.sizing import Sizing, is_affordable, round_up
+from experiments.runner.planning.windows import modelled
 from experiments.schema.bottleneck import OF_CPU
 from experiments.suite.run_config import RunConfig, conflicts
 
@@ -58,6 +61,18 @@ def first_guess(sizing: Sizing, point: RunConfig) -> RunConfig:
     config = _choose_window(sizing, config)
     config = _choose_clients(sizing, config)
     return point if any(conflicts(config)) else config
+
+
+def guessed_rps(sizing: Sizing, trial: RunConfig) -> float:
+    """Return about what a first trial reaches. For real CPUs, that is only the right magnitude."""
+    if trial.is_modelled:
+        return expected_load(trial).rate_rps
+    if not sizing.has_real_hosts:
+        return margins.SYSTEM_RPS
+    cpu_rps = (trial.soft_quota_cores or 1) * capacity_of(modelled(trial)).throughput_rps
+    links = sizing.survey.links if sizing.survey else ()
+    rate_rps = min(cpu_rps, link_capacity_rps(trial.workload_config(), links))
+    return rate_rps if rate_rps < math.inf else margins.UNKNOWN_RPS
 
 
 def _guess_without_limits(sizing: Sizing, config: RunConfig) -> RunConfig:

@@ -54,10 +54,7 @@ class Sizing:
         """The names of the settings that limit the batches of the point's protocol."""
         self.has_batches = find_protocol(point.protocol).batches_requests
         self.is_system = is_system(point.protocol)
-        self.has_real_hosts = point.soft_quota_cores > 0 or not (
-            point.is_modelled or point.backend == "simulation" or self.is_system
-        )
-        """Whether a protocol runs on hosts whose limits only its trials can show."""
+        self.has_real_hosts = has_real_hosts(point)
         self.has_peak = can_saturate(point)
         self._capacities: dict[WorkloadConfig, float] = {}
 
@@ -220,6 +217,11 @@ class Sizing:
         service_s = margins.SERVICE_TIME_FACTOR * self.batch_settings.hosts / peak_rps
         messages = margins.MESSAGES_PER_REPLICA * config.replicas
         return path_s + service_s + messages * config.cpu_us_per_message * 1e-6
+
+
+def has_real_hosts(config: RunConfig) -> bool:
+    """Return whether a protocol runs on hosts whose limits only its trials can show."""
+    return config.soft_quota_cores > 0 or (config.is_unmodelled and not is_system(config.protocol))
 
 
 def is_affordable(config: RunConfig) -> bool:

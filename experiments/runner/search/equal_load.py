@@ -19,8 +19,6 @@ from operator import attrgetter
 from msgspec.structs import replace
 
 from experiments.runner.plan import Forecast
-from experiments.runner.planning import margins
-from experiments.runner.planning.load import expected_load
 from experiments.runner.planning.rates import CURVE_SHARES, curve_rates_rps
 from experiments.runner.search.light_rate import has_model, light_limit_rps, light_rate_rps
 from experiments.runner.search.peak_search import PeakPlan, Search, with_points
@@ -201,6 +199,4 @@ def _up_to_overload(search: Search, points: Iterable[RunConfig]) -> Iterator[Run
 
 def _expected_peak_rps(search: Search) -> float:
     """Return the peak of a search or, before its first trial, a guess."""
-    if search.trials:
-        return search.peak_rps
-    return expected_load(search.peak).rate_rps if search.peak.is_modelled else margins.SYSTEM_RPS
+    return search.peak_rps if search.trials else search.guessed_peak_rps

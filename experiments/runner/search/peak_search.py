@@ -89,6 +89,11 @@ class Search:
         """Whether the planner knows neither the limits of its hosts nor their costs."""
         return self._settings.is_on_real_hosts
 
+    @property
+    def guessed_peak_rps(self) -> float:
+        """The peak that is expected before the first trial, for the estimate of the time."""
+        return self._settings.guessed_peak_rps
+
     @cached_property
     def peak(self) -> RunConfig:
         """The settings of the peak: the stored ones, or else those of the best trial so far."""

@@ -28,7 +28,7 @@ from experiments.analysis.warnings.fixes import Change
 from experiments.runner.planning import margins, rates
 from experiments.runner.planning.fairness import fair_settings
 from experiments.runner.planning.method import DEFAULT_METHOD, Method
-from experiments.runner.planning.peak import first_guess
+from experiments.runner.planning.peak import first_guess, guessed_rps
 from experiments.runner.planning.sizing import Sizing, is_affordable, round_up
 from experiments.runner.search.steps import Steps
 from experiments.runner.search.trials import (
@@ -107,6 +107,11 @@ class PeakSettings:
     def _first_trial(self) -> RunConfig:
         trial = replace(self.asked, peak_role=TRIAL, run_length=self._trial_length)
         return first_guess(self._sizing, trial)
+
+    @cached_property
+    def guessed_peak_rps(self) -> float:
+        """The throughput that the first trial is expected to reach."""
+        return guessed_rps(self._sizing, self._first_trial)
 
     def next_trial(self, trials: Sequence[Trial]) -> RunConfig | None:
         """Return the settings to try after these trials, or None if the search has ended."""

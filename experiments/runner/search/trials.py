@@ -9,13 +9,17 @@ from actors.systems.registry import is_system
 from experiments.analysis.estimates.speedups import exceeds_capacity
 from experiments.metrics.measurement_window import measured_window
 from experiments.runner.planning.margins import SPEEDUP_MIN
-from experiments.schema.bottleneck import Cause, cause_of, is_peak
+from experiments.runner.planning.sizing import has_real_hosts
+from experiments.schema.bottleneck import FOLLOWER_LAG_SHARE_MAX, Cause, cause_of, is_peak
 from experiments.schema.rows import Run
 from experiments.schema.validity import is_valid_run
 from experiments.suite.run_config import RunConfig
 
 Trial = tuple[RunConfig, Run]
 """The settings of a run, and its results."""
+
+REAL_TIE_SHARE = 0.95
+"""On real hosts, a trial that reaches this share of the best one is as good."""
 
 
 def most_promising_index(trials: Sequence[Trial], speedup_min: float) -> int:
@@ -46,13 +50,27 @@ def best_rps(trials: Sequence[Trial]) -> float:
 
 
 def best_trial(trials: Sequence[Trial]) -> Trial:
-    """Return the first trial with about the highest throughput, preferring one that saturates."""
+    """Return the first trial with about the highest throughput, preferring one that saturates.
+
+    On real hosts, further clients often add only latency, and noise decides between close trials.
+    So the smallest load wins there, and first of all one that no follower lags behind.
+    """
     most_rps = max(_sustainable_rps(*trial) for trial in trials)
     if not most_rps:  # The fewer clients, the smaller their burst or a follower's lag.
         trials = sorted(trials, key=lambda trial: trial[0].clients)
-    fastest = [trial for trial in trials if SPEEDUP_MIN * _sustainable_rps(*trial) >= most_rps]
+    is_real = has_real_hosts(trials[0][0])
+    tie_factor = 1 / REAL_TIE_SHARE if is_real else SPEEDUP_MIN
+    fastest = [trial for trial in trials if tie_factor * _sustainable_rps(*trial) >= most_rps]
+    if is_real:
+        fastest = [trial for trial in fastest if not _lags(trial[1])] or fastest
+        fastest.sort(key=lambda trial: trial[0].clients)
     saturating = [(config, row) for config, row in fastest if is_peak(row)]
     return saturating[0] if saturating else fastest[0]
+
+
+def _lags(row: Run) -> bool:
+    is_behind = row.get("follower_lag_share", 0.0) > FOLLOWER_LAG_SHARE_MAX
+    return is_behind or cause_of(row) is Cause.LAGGING_FOLLOWER
 
 
 def _sustainable_rps(config: RunConfig, row: Run) -> float:

@@ -11,12 +11,14 @@ import pandas as pd
 from numpy.typing import ArrayLike
 
 from actors.notation.formatting import counted_values, format_values, listed
+from experiments.analysis.last_suite import last_survey
 from experiments.analysis.real_cores import CoreKind, cores_by_kind
 from experiments.analysis.real_hardware import has_clients_on_hosts
 from experiments.schema.rows import are_external
 from experiments.storage.presentations import protocol_name
 from experiments.text.methods.clauses import for_each, protocol_names
 from experiments.text.methods.references import cite
+from experiments.text.survey_text import survey_sentences
 
 _CORES = {
     CoreKind.QUOTA: "each host had a CPU quota of {}",
@@ -44,6 +46,11 @@ def hosts(runs: pd.DataFrame) -> Iterator[str]:
         clause = _CORES[kind].format(counted_values(cores, "core"))
         yield from _about_some(runs, runs.index.isin(cores.index), clause)
     yield from _about_some(runs, has_clients_on_hosts(runs), "clients shared a node with a host")
+
+
+def surveyed_links(runs: pd.DataFrame) -> Iterator[str]:
+    """Describe the links that the survey of the runs' last suite has measured."""
+    return survey_sentences(last_survey(None, runs))
 
 
 def _links_clause(runs: pd.DataFrame) -> str:

@@ -12,6 +12,7 @@ from pathlib import Path
 import pandas as pd
 
 from actors.notation.formatting import counted_values, format_values, listed
+from experiments.analysis.last_suite import with_last_suite
 from experiments.schema.points import is_planned
 from experiments.schema.rows import are_external
 from experiments.schema.validity import is_valid
@@ -64,6 +65,7 @@ def cited(runs: pd.DataFrame) -> list[str]:
 
 def _paragraph(runs: pd.DataFrame, folder: Path | None) -> str:
     valid = with_message_sizes(runs[is_valid(runs)].reset_index(drop=True), folder)
+    valid = with_last_suite(valid, folder) if folder else valid
     sentences = [sentence for subject in SUBJECTS for sentence in subject(valid)]
     return " ".join([*sentences, *about_measurement.exclusions(runs)])
 
@@ -151,6 +153,7 @@ SUBJECTS: Sequence[Callable[[pd.DataFrame], Iterator[str]]] = (
     about_workload.reads,
     about_hosts.backends,
     about_systems.hosts,
+    about_systems.surveyed_links,
     about_systems.clients,
     about_hosts.regions,
     about_hosts.network,

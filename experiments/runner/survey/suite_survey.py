@@ -1,0 +1,87 @@
+"""Records in a suite what its nodes allow, before a search on unmodelled hosts begins.
+
+A folder is surveyed once. Its runs are then a function of its suite and its rows, so counting the
+missing ones needs no connection.
+"""
+
+import logging
+from collections.abc import Callable, Iterable, Iterator
+from functools import partial
+from typing import Protocol, TypeVar
+
+from msgspec.structs import replace
+
+from actors.cluster.errors import ClusterError
+from actors.cluster.inventory import Node
+from actors.cluster.links import Link
+from experiments.runner.events import Ended, RunEvent
+from experiments.runner.planning import fairness
+from experiments.runner.survey.cpu_quota import with_quota
+from experiments.runner.sweep import with_bottleneck
+from experiments.suite import RunSpec, Suite, run_of
+from experiments.suite.run_config import RunConfig
+
+_Item = TypeVar("_Item")
+
+_log = logging.getLogger(__name__)
+
+
+class SurveyingBackend(Protocol):
+    """A backend whose runs take place on real nodes."""
+
+    def survey(self, config: RunConfig, /) -> list[Node]:
+        """Wait for a run's turn on its nodes, and describe them. Raise ClusterError."""
+
+    def measure_links(self, config: RunConfig, /) -> list[Link]:
+        """Return the links between the nodes of a run, if it has any. Raise ClusterError."""
+
+    def run_all(self, runs: Iterable[RunSpec]) -> Iterator[RunEvent]:
+        """Execute runs, as `Backend.run_all` does."""
+
+
+def run_to_survey(suite: Suite) -> RunSpec | None:
+    """Return the suite's largest run on unmodelled hosts, if it still needs a survey."""
+    is_surveyed = suite.survey is not None and not suite.lacks_request_size
+    if is_surveyed or not suite.searches_peaks:
+        return None
+    real = [point for point in suite.points() if point.is_unmodelled]
+    largest = max(
+        real, key=lambda point: (point.replicas, point.soft_quota_cores or 1), default=None
+    )
+    return run_of(suite, largest) if largest else None
+
+
+def with_survey(suite: Suite, backend: SurveyingBackend, largest: RunConfig) -> Suite:
+    """Return a suite with its `survey`, and the request size that `fills_link` asks for."""
+    if suite.survey is not None:
+        return _with_request_size(suite)
+    nodes, failure = _retried(partial(backend.survey, largest))
+    links, failure = _retried(partial(backend.measure_links, largest)) if nodes else ([], failure)
+    survey = fairness.survey_of(nodes, largest.replicas, largest.soft_quota_cores, links)
+    suite = _with_request_size(replace(suite, survey=replace(survey, failure=failure)))
+    return with_quota(suite, nodes, largest.replicas, partial(_throughput_rps, backend))
+
+
+def _retried(ask: Callable[[], list[_Item]]) -> tuple[list[_Item], str]:
+    """Return the answer of the first or the second attempt, or else why the second has failed."""
+    try:
+        return ask(), ""
+    except ClusterError as error:
+        _log.warning("Repeating the survey, because %s.", error)
+    try:
+        return ask(), ""
+    except ClusterError as error:
+        return [], str(error)
+
+
+def _with_request_size(suite: Suite) -> Suite:
+    if not (suite.survey and suite.lacks_request_size):
+        return suite
+    request_bytes = fairness.large_request_bytes(suite.survey.link_mbit_s)
+    return replace(suite, base={**suite.base, "request_bytes": request_bytes})
+
+
+def _throughput_rps(backend: SurveyingBackend, pilot: RunSpec) -> float:
+    """Execute a run without storing it. Return nan if it fails."""
+    (result,) = (event.result for event in backend.run_all([pilot]) if isinstance(event, Ended))
+    return with_bottleneck(pilot.config, result)["throughput_rps"]
