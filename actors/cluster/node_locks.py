@@ -1,22 +1,28 @@
 """Locks on Ray nodes, by which sweeps that measure real time take turns.
 
 A lock is an actor that is named after its node. Ray registers a name atomically, and frees it when
-the driver that owns the actor dies. The actor runs on the driver's node and needs no CPU, so it
-neither starts nor keeps a machine, and takes nothing from another node's CPU quota.
+the driver that owns the actor dies. A lock never starts, so it has no process: its constructor
+waits for a call to the sweep's `NodeLockKeeper` that never returns.
+
+The keeper tells other sweeps who has the locks. It runs on the driver's node and needs no CPU, so
+it neither starts nor keeps a machine, and takes nothing from another node's CPU quota. Its process
+imports this module, so the module imports little.
 
 A sweep gets all the locks that it needs or keeps none, so sweeps cannot deadlock.
 
-Each lock is a process that imports this module, so the module imports little.
+Release 1.1 uses the same names, but its locks start, and answer `NodeLock.holder` themselves.
 """
 
+import asyncio
 import json
 import logging
 import os
 import secrets
 import socket
-from collections.abc import Iterable
+import time
+from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
-from typing import Any, NamedTuple
+from typing import Any
 
 import ray
 from ray.exceptions import ActorDiedError, RayError
@@ -25,94 +31,166 @@ from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 from actors.cluster import ray_nodes
 
 NAMESPACE = "paxoscope"
-"""All releases must agree on this, on the names of the locks, and on `NodeLock.holder`."""
+"""All releases must agree on this, on the actors' names, and on `NodeLockKeeper.claims`."""
 
 ANSWER_TIMEOUT_S = 60.0
-"""How long a lock may take to answer. Its process may still be starting, with a small quota."""
+"""How long a keeper may take to answer. Its process may still be starting, with a small quota."""
 
 UNKNOWN_HOLDER = "another sweep"
 
+_KEEPER_PREFIX = "paxoscope/lock-keeper/"
+
 _log = logging.getLogger(__name__)
-
-
-class _Holder(NamedTuple):
-    token: str
-    description: str
 
 
 class NodeLock:
     """The actor whose name is the lock."""
 
-    def __init__(self, token: str, description: str) -> None:
-        self._holder = token, description
+    def __init__(self, _never: None) -> None:
+        """Take the result of `NodeLockKeeper.wait_forever`, so that Ray never starts this."""
 
     def holder(self) -> tuple[str, str]:
-        """Return the holder's unique token, and its description for users."""
-        return self._holder
+        """Return a token and a description. Release 1.1 calls this, and waits if it times out."""
+        return "", UNKNOWN_HOLDER
+
+
+class NodeLockKeeper:
+    """The only process of a sweep's locks. If it dies, they do too."""
+
+    def __init__(self, description: str) -> None:
+        self._description = description
+        self._node_ids: set[str] = set()
+
+    async def claim(self, node_ids: Collection[str]) -> None:
+        """Note that the sweep is about to lock these nodes."""
+        self._node_ids.update(node_ids)
+
+    async def claims(self) -> dict[str, str]:
+        """Return the sweep's description for users, by the id of each node that it has claimed."""
+        return dict.fromkeys(self._node_ids, self._description)
+
+    async def wait_forever(self) -> None:
+        """Never return."""
+        await asyncio.Event().wait()
 
 
 class NodeLocks:
     """The locks of one sweep, until `release` or the end of this process."""
 
     def __init__(self, sweep: str = "") -> None:
-        self._me = _Holder(secrets.token_hex(8), _describe(sweep))
+        self._description = _describe(sweep)
+        self._keeper: _Keeper | None = None
         self._held: dict[str, Any] = {}  # Ray types its handles as Any.
 
     def rivals(self, node_ids: Iterable[str]) -> dict[str, str]:
         """Return the description of the other sweep on each of these nodes that has one."""
-        holders = {node_id: _holder_of(node_id) for node_id in node_ids}
-        return {
-            node_id: holder.description
-            for node_id, holder in holders.items()
-            if holder is not None and holder != self._me
-        }
+        actors = ray.util.list_named_actors(all_namespaces=True)
+        names = {actor["name"] for actor in actors if actor["namespace"] == NAMESPACE}
+        locked = [each for each in node_ids if _name_of(each) in names and not self._holds(each)]
+        if not locked:
+            return {}
+        own = self._keeper.name if self._keeper else ""
+        keepers = sorted(name for name in names - {own} if name.startswith(_KEEPER_PREFIX))
+        holders: dict[str, str] = {}
+        for _, claims in _ask(keepers, "claims"):
+            holders |= claims or {}
+        of_release_1_1 = {_name_of(each): each for each in locked if each not in holders}
+        for name, holder in _ask(of_release_1_1, "holder"):
+            holders[of_release_1_1[name]] = holder[1] if holder else UNKNOWN_HOLDER
+        return {node_id: holders[node_id] for node_id in locked if node_id in holders}
 
     def try_take(self, node_ids: Iterable[str]) -> bool:
         """Add these nodes to the locked ones. If another sweep has one, release all and fail."""
-        # In sorted order, one of two simultaneous sweeps succeeds.
-        missing = [node_id for node_id in sorted(node_ids) if not self._holds(node_id)]
+        if not (wanted := sorted(node_ids)):  # In this order, one of two simultaneous sweeps wins.
+            return True
         try:
-            calls = [self._create(node_id).holder.remote() for node_id in missing]
-            for call in calls:  # This keeps the start of the processes out of the measurement.
-                ray.get(call, timeout=ANSWER_TIMEOUT_S)
-        except ValueError:  # The name is in use.
-            self.release()
-            return False
+            self._claim(wanted)
         except RayError as error:
             reason = str(error).strip().rpartition("\n")[2]
             _log.warning("Cannot keep other sweeps off the nodes: %s", reason)
-        return True
+            if isinstance(error, ActorDiedError):  # Otherwise it may yet start.
+                self.release()
+                return True
+        if all(self._holds(node_id) or self._try_lock(node_id) for node_id in wanted):
+            return True
+        self.release()
+        return False
 
     def release(self) -> None:
         """Unlock all nodes."""
-        locks, self._held = list(self._held.values()), {}
-        if locks and not ray_nodes.is_ray_gone():  # Otherwise calls would end this process.
-            for lock in locks:
-                with suppress(ValueError):  # A Ray client also has handles of refused actors.
-                    ray.kill(lock)
+        # The keeper goes last, because Ray starts the locks that outlive it, only to fail them.
+        actors = [*self._held.values(), self._keeper.actor] if self._keeper else []
+        self._held, self._keeper = {}, None
+        if actors and not ray_nodes.is_ray_gone():  # Otherwise calls would end this process.
+            for actor in actors:
+                ray.kill(actor)
 
     def _holds(self, node_id: str) -> bool:
-        return node_id in self._held and _holder_of(node_id) == self._me  # A lock may have died.
+        """Return whether this sweep has locked a node, and the lock has not died since."""
+        lock = _find(_name_of(node_id)) if node_id in self._held else None
+        return lock is not None and bool(lock == self._held[node_id])
 
-    def _create(self, node_id: str) -> Any:
-        # With a soft affinity, Ray would put an actor without resources on a random node.
-        here = NodeAffinitySchedulingStrategy(ray.get_runtime_context().get_node_id(), soft=False)
-        lock_class: Any = ray.remote(NodeLock)
-        self._held[node_id] = lock_class.options(
-            name=_name_of(node_id), namespace=NAMESPACE, num_cpus=0, scheduling_strategy=here
-        ).remote(*self._me)
-        return self._held[node_id]
+    def _claim(self, node_ids: Collection[str]) -> None:
+        """Tell a live keeper of these nodes. Waiting keeps its start out of the measurement."""
+        if self._keeper is not None:
+            with suppress(ActorDiedError):
+                self._keeper.claim(node_ids)
+                return
+            self.release()  # Ray keeps the names of crashed actors until then.
+        self._keeper = _Keeper(self._description)
+        self._keeper.claim(node_ids)
+
+    def _try_lock(self, node_id: str) -> bool:
+        assert self._keeper is not None
+        try:
+            lock = _create(NodeLock, _name_of(node_id), self._keeper.never)
+            hash(lock)  # A Ray client learns of a refusal only when it needs the actor's id.
+        except ValueError:  # The name is in use.
+            return False
+        self._held[node_id] = lock
+        return True
 
 
-def _holder_of(node_id: str) -> _Holder | None:
-    """Return who has locked a node, or None if it is free."""
-    try:
-        lock = ray.get_actor(_name_of(node_id), NAMESPACE)
-        return _Holder(*ray.get(lock.holder.remote(), timeout=ANSWER_TIMEOUT_S))
-    except (ValueError, ActorDiedError):
-        return None
-    except RayError:
-        return _Holder("", UNKNOWN_HOLDER)
+class _Keeper:
+    """The driver's side of a new `NodeLockKeeper`."""
+
+    def __init__(self, description: str) -> None:
+        self.name = _KEEPER_PREFIX + secrets.token_hex(8)
+        self.actor = _create(NodeLockKeeper, self.name, description)
+        self.never = self.actor.wait_forever.remote()
+
+    def claim(self, node_ids: Collection[str]) -> None:
+        ray.get(self.actor.claim.remote(node_ids), timeout=ANSWER_TIMEOUT_S)
+
+
+def _create(actor_class: type, name: str, argument: object) -> Any:
+    # With a soft affinity, Ray would put an actor without resources on a random node.
+    here = NodeAffinitySchedulingStrategy(ray.get_runtime_context().get_node_id(), soft=False)
+    remote_class: Any = ray.remote(actor_class)
+    return remote_class.options(
+        name=name, namespace=NAMESPACE, num_cpus=0, scheduling_strategy=here
+    ).remote(argument)
+
+
+def _find(name: str) -> Any:
+    """Return the actor with this name, or None."""
+    with suppress(ValueError):
+        return ray.get_actor(name, NAMESPACE)
+    return None
+
+
+def _ask(names: Iterable[str], method: str) -> Iterator[tuple[str, Any]]:
+    """Yield the name and the answer of each live actor. The answer is None if it times out."""
+    actors = {name: actor for name in names if (actor := _find(name)) is not None}
+    calls = {name: getattr(actor, method).remote() for name, actor in actors.items()}
+    deadline_s = time.monotonic() + ANSWER_TIMEOUT_S
+    for name, call in calls.items():
+        try:
+            yield name, ray.get(call, timeout=max(0.1, deadline_s - time.monotonic()))
+        except ActorDiedError:
+            continue
+        except RayError:
+            yield name, None
 
 
 def _name_of(node_id: str) -> str:

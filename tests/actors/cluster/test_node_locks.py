@@ -3,14 +3,19 @@
 import json
 import sys
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
 
+import psutil
 import pytest
 import ray
+from ray._private import state
 
 from actors.cluster.node_locks import NAMESPACE, NodeLocks
 from experiments.runner.on_ray.ray_backend import RayBackend
 from tests.support.command import Command
 from tests.support.on_ray import wait_until_nothing_is_left
+from tests.support.polling import wait_until
 
 pytestmark = pytest.mark.ray
 
@@ -24,6 +29,24 @@ with RayConnection(sys.argv[1]):
     print("locked", locks.try_take(["b"]), flush=True)
     signal.pause()
 """
+
+
+def lock_as_release_1_1(node_id: str) -> Any:
+    """Return a lock with its own process. Raise ValueError if the node is locked."""
+
+    @ray.remote(num_cpus=0)
+    class NodeLock:
+        def holder(self) -> tuple[str, str]:
+            return "token", "earlier (job 1)"
+
+    return NodeLock.options(name=f"paxoscope/lock/{node_id}", namespace="paxoscope").remote()
+
+
+def processes_of_locks() -> list[dict[str, Any]]:
+    """Return the lock actors that have a process, or wait for one."""
+    actors = state.actors().values()
+    started = [each for each in actors if each["State"] not in ("DEAD", "DEPENDENCIES_UNREADY")]
+    return [each for each in started if "Lock" in each["ActorClassName"]]
 
 
 @pytest.fixture
@@ -59,6 +82,44 @@ def test_a_lock_names_its_job_and_excludes_others_until_its_owner_is_killed(
 def test_a_lock_that_has_died_is_taken_again(locks: NodeLocks) -> None:
     assert locks.try_take(["a"])
     ray.kill(ray.get_actor("paxoscope/lock/a", NAMESPACE))
-    wait_until_nothing_is_left()
+    wait_until(lambda: not NodeLocks().rivals("a"))
     assert locks.try_take(["a"])
     assert NodeLocks().rivals("a").keys() == {"a"}
+
+
+def test_all_locks_of_a_sweep_cost_one_process(locks: NodeLocks) -> None:
+    assert locks.try_take("ab")
+    assert locks.try_take("bcd")
+    assert NodeLocks().rivals("abcde").keys() == {*"abcd"}
+    assert len(processes_of_locks()) == 1
+
+
+def test_sweeps_of_this_release_and_of_1_1_exclude_each_other(locks: NodeLocks) -> None:
+    earlier = lock_as_release_1_1("b")
+    assert locks.try_take("a")
+    with pytest.raises(ValueError, match="paxoscope/lock/a"):
+        lock_as_release_1_1("a")
+    assert locks.rivals("abc") == {"b": "earlier (job 1)"}
+    assert not locks.try_take("b")
+    ray.kill(earlier)
+
+
+@pytest.mark.long
+def test_exactly_one_of_simultaneous_sweeps_gets_the_nodes(locks: NodeLocks) -> None:
+    sweeps = [locks, NodeLocks(), NodeLocks()]
+    try:
+        with ThreadPoolExecutor() as threads:
+            assert sum(threads.map(NodeLocks.try_take, sweeps, ["abc", "cba", "bca"])) == 1
+    finally:
+        for sweep in sweeps:
+            sweep.release()
+
+
+@pytest.mark.long
+def test_locks_end_with_their_process_and_are_taken_again(locks: NodeLocks) -> None:
+    assert locks.try_take("ab")
+    (process,) = processes_of_locks()
+    psutil.Process(process["Pid"]).kill()
+    wait_until_nothing_is_left()
+    wait_until(lambda: locks.try_take("ab"))  # Ray may take a moment to free the names.
+    assert NodeLocks().rivals("ab").keys() == {*"ab"}

@@ -59,12 +59,28 @@ def this_node(_=None):
     return ray.get_runtime_context().get_node_id()
 
 with RayConnection(sys.argv[1]):
-    names, locks = "abcdefgh", NodeLocks()
-    assert locks.try_take(names)
-    actors = [ray.get_actor(f"paxoscope/lock/{name}", NAMESPACE) for name in names]
+    sweeps = {name: NodeLocks() for name in "abcd"}
+    assert all(locks.try_take(name) for name, locks in sweeps.items())
+    names = [actor["name"] for actor in ray.util.list_named_actors(all_namespaces=True)]
+    actors = [ray.get_actor(name, NAMESPACE) for name in names if "lock-keeper" in name]
     nodes = ray.get([actor.__ray_call__.remote(this_node) for actor in actors])
     print(nodes.count(this_node()), "of", len(nodes))
-    locks.release()
+    for locks in sweeps.values():
+        locks.release()
+"""
+
+EXCLUDE = """
+import sys
+from actors.cluster.node_locks import NodeLocks
+from experiments.runner.on_ray.ray_connection import RayConnection
+
+with RayConnection(sys.argv[1]):
+    first, second = NodeLocks("first"), NodeLocks("second")
+    assert first.try_take("xy") and first.try_take("xy")
+    assert not second.try_take("wy")
+    assert first.rivals("xy") == {}
+    assert second.rivals("yz")["y"].startswith("first")
+    first.release()
 """
 
 
@@ -100,4 +116,9 @@ def test_hosts_share_the_non_draining_nodes_and_get_no_other_warning(
 
 def test_locks_run_on_the_drivers_node_and_so_take_no_cpu_from_hosts(draining: Head) -> None:
     ended = Command(draining.gcs, program=(sys.executable, "-c", LOCK)).ended()
-    assert (ended.code, ended.out) == (0, "8 of 8\n"), ended
+    assert (ended.code, ended.out) == (0, "4 of 4\n"), ended
+
+
+def test_the_locks_of_a_ray_client_exclude_others(draining: Head) -> None:
+    ended = Command(draining.client, program=(sys.executable, "-c", EXCLUDE)).ended()
+    assert (ended.code, ended.err) == (0, ""), ended

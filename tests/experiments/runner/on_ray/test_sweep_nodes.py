@@ -301,6 +301,19 @@ def test_a_new_sweep_takes_free_nodes_but_a_resumed_one_waits_for_its_own(lab: L
     assert lab.layouts() == [layout] * 2
 
 
+def test_a_sweep_locks_the_nodes_of_its_hosts_and_clients_and_no_others(
+    lab: Lab, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for _ in range(8):
+        lab.launch()
+    locked: set[str] = set()
+    monkeypatch.setattr(NodeLocks, "try_take", lambda _, names: not locked.update(names))
+    nodes, configs = SweepNodes(PlacementFloor()), [RunConfig(client_actors=2)]
+    nodes.prepare(configs)
+    assert locked == nodes.placements(configs)[0].layout.nodes
+    assert len(locked) == 5
+
+
 @pytest.mark.parametrize("is_private", [True, False], ids=["private Ray", "own test bed"])
 def test_nodes_that_no_other_sweep_uses_are_not_locked(
     lab: Lab, monkeypatch: pytest.MonkeyPatch, is_private: bool
