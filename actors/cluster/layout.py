@@ -8,12 +8,14 @@ The rules, in order of priority:
    node, they all run beside one host, which is not the leader.
 4. A new host avoids the head, and the node that suits the clients best.
 
-Addresses break ties, so a cluster that restarts on the same machines gets the same layout.
+Ray renews the ids of its nodes when it restarts. If an earlier node is gone, the nodes at its
+address take its place. Addresses also break ties, so new sweeps on the same machines agree.
 """
 
 import math
+import re
 from collections import Counter
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from itertools import chain
 from typing import NamedTuple, Self
 
@@ -25,6 +27,9 @@ ID_DIGITS = 6
 _CPU_STEPS = 10_000
 """Ray counts a CPU in this many steps."""
 
+_Homes = Mapping[str, int]
+"""The rank of each of an actor's earlier nodes, lowest first. Nodes at one address may tie."""
+
 
 class Layout(NamedTuple):
     """The node id of each host and each client actor of a run."""
@@ -33,16 +38,27 @@ class Layout(NamedTuple):
     clients: tuple[str, ...]
     cpus_per_client: float = 1.0
     """Below 1 if a node has more client actors than spare CPUs."""
+    addresses: frozenset[tuple[str, str]] = frozenset()
+    """The id and the IP address of each of its nodes whose address is known."""
 
     @classmethod
     def parse(cls, text: str) -> Self:
-        """Parse the column `layout`, which has only the end of each id."""
-        hosts, _, clients = text.partition(";")
-        return cls(tuple(hosts.split()), tuple(clients.split()))
+        """Parse the column `layout`. It has only the end of each id, and in 1.1 no addresses."""
+        hosts, _, clients = re.sub(r"@[^ ;]+", "", text).partition(";")
+        addresses = dict(re.findall(r"(\w+)@([^ ;]+)", text))
+        return cls(tuple(hosts.split()), tuple(clients.split())).with_addresses(addresses)
 
     def __str__(self) -> str:
-        groups = self.hosts, self.clients
-        return "; ".join(" ".join(node[-ID_DIGITS:] for node in group) for group in groups)
+        at = {node: f"@{address}" for node, address in self.addresses}
+        return "; ".join(
+            " ".join(node[-ID_DIGITS:] + at.get(node, "") for node in group)
+            for group in (self.hosts, self.clients)
+        )
+
+    def with_addresses(self, addresses: Mapping[str, str]) -> Self:
+        """Return this layout with the addresses of its nodes, given by their ids."""
+        known = frozenset((node, addresses[node]) for node in self.nodes if addresses.get(node))
+        return self._replace(addresses=known)
 
     @property
     def nodes(self) -> frozenset[str]:
@@ -58,8 +74,9 @@ def are_clients_apart(layouts: Sequence[Layout]) -> bool:
 
 
 def nodes_of(layouts: Iterable[Layout], nodes: Nodes) -> set[str]:
-    """Return the ids of the nodes that any of these layouts uses, as far as they still exist."""
-    return set(_named(nodes, (node for layout in layouts for node in layout.nodes)))
+    """Return the ids of the nodes that any of these layouts uses, or that take their place."""
+    finder = _HomeFinder(nodes, layouts)
+    return set(finder.homes(finder.earlier_ids))
 
 
 def lay_out(
@@ -82,31 +99,61 @@ def lay_out(
         node = nodes[name]
         return node.is_head, len(node.address), node.address, name
 
+    finder = _HomeFinder(nodes, chain(*earlier))
     planner = _Planner(
         demand,
         {name: nodes[name] for name in sorted(nodes, key=by_preference)},
         host_homes=[
-            _homes(nodes, (layout.hosts for layout in of_run), host)
+            finder.homes(each.hosts[host] for each in of_run if host < len(each.hosts))
             for of_run in earlier
             for host in range(replicas)
         ],
         client_homes=[
-            _homes(nodes, (layout.clients for layout in of_run), client)
+            finder.homes(each.clients[client] for each in of_run if client < len(each.clients))
             for of_run in earlier
             for client in range(client_actors)
         ],
-        known=nodes_of(chain(*earlier), nodes),
+        known=finder.homes(finder.earlier_ids),
         key_hosts={*range(0, len(demand.hosts), replicas), *victims},
     )
     if (whole := planner.plan()) is None:
         return []
+    addresses = {name: node.address for name, node in nodes.items()}
     return [
         whole._replace(
             hosts=whole.hosts[run * replicas : (run + 1) * replicas],
             clients=whole.clients[run * client_actors : (run + 1) * client_actors],
-        )
+        ).with_addresses(addresses)
         for run in range(runs)
     ]
+
+
+class _HomeFinder:
+    """Finds the nodes of earlier layouts among the present ones."""
+
+    def __init__(self, nodes: Nodes, earlier: Iterable[Layout]) -> None:
+        layouts = list(earlier)
+        self.earlier_ids = {end for layout in layouts for end in layout.nodes}
+        self._same = {
+            end: [name for name in nodes if name.endswith(end)] for end in self.earlier_ids
+        }
+        # A node that a layout names by its id replaces no other, so that no actor is displaced.
+        unnamed = nodes.keys() - chain(*self._same.values())
+        self._successors = {
+            end: [name for name in unnamed if nodes[name].address == address]
+            for layout in layouts
+            for end, address in layout.addresses
+            if not self._same[end]
+        }
+
+    def homes(self, id_ends: Iterable[str]) -> _Homes:
+        """Rank the nodes that still have these ids, and then those that replace the others."""
+        ends = list(id_ends)
+        groups = [self._same[end] for end in ends] + [self._successors.get(end, []) for end in ends]
+        ranks: dict[str, int] = {}
+        for group in groups:
+            ranks = dict.fromkeys(group, len(ranks)) | ranks
+        return ranks
 
 
 class _Planner(NamedTuple):
@@ -114,8 +161,8 @@ class _Planner(NamedTuple):
 
     demand: Demand
     nodes: Nodes
-    host_homes: Sequence[Sequence[str]]
-    client_homes: Sequence[Sequence[str]]
+    host_homes: Sequence[_Homes]
+    client_homes: Sequence[_Homes]
     known: Collection[str]
     """The homes of all actors, including those that this demand lacks."""
     key_hosts: Collection[int]
@@ -154,7 +201,8 @@ class _Planner(NamedTuple):
                     return
 
         for host in in_order:  # These come first, so that a homeless host displaces nobody.
-            place(host, [name for name in self.host_homes[host] if name not in placed.values()])
+            homes = self.host_homes[host].keys() - placed.values()
+            place(host, [name for name in self._ranked_for_host(host, Counter()) if name in homes])
         for host in in_order:
             if host not in placed:
                 place(host, self._ranked_for_host(host, Counter(placed.values())))
@@ -214,14 +262,5 @@ class _Planner(NamedTuple):
         return tuple(clients)
 
 
-def _homes(nodes: Nodes, earlier: Iterable[Sequence[str]], number: int) -> list[str]:
-    """Return an actor's earlier nodes that still exist, given those of all actors of its role."""
-    return _named(nodes, (of_role[number] for of_role in earlier if number < len(of_role)))
-
-
-def _named(nodes: Nodes, id_ends: Iterable[str]) -> list[str]:
-    return [name for end in dict.fromkeys(id_ends) for name in nodes if name.endswith(end)]
-
-
-def _position(name: str, homes: Sequence[str]) -> int:
-    return homes.index(name) if name in homes else len(homes)
+def _position(name: str, homes: _Homes) -> int:
+    return homes.get(name, len(homes))

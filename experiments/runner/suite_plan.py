@@ -15,6 +15,7 @@ from experiments.schema.rows import Run
 from experiments.schema.validity import OK
 from experiments.storage.answers import Answers
 from experiments.storage.placements import misplaced_ids, placed_runs, point_numbers
+from experiments.storage.run_placement import with_node_addresses
 from experiments.storage.store import ResultsWriter, StoredRuns
 from experiments.suite import RunSpec, Suite, expand, run_id_of, run_of
 from experiments.suite.run_config import RunConfig
@@ -112,7 +113,7 @@ def placed_runs_of(suite: Suite, stored: StoredRuns) -> pd.DataFrame:
     """Return the `placed_runs` at a suite's points. For a search, any point may be a trial."""
     if max(stored.node_counts().values(), default=0) <= 1:  # Simulations need not read the table.
         return pd.DataFrame()
-    placed = placed_runs(stored.table())
+    placed = with_node_addresses(placed_runs(stored.table()), stored.folder)
     if placed.empty or suite.searches_peaks or suite.is_tuned:
         return placed
     points = point_numbers(placed)

@@ -52,6 +52,8 @@ class Cloud:
         """What other jobs use, by node."""
         self.rivals: dict[str, tuple[str, float]] = {}
         """The other sweep that has locked a node, and until when."""
+        self.addresses: dict[str, str] = {}
+        """Of the nodes that have one."""
         self.placement_groups: list[_PlacementGroup] = []
         self._launched: dict[str, tuple[str, float]] = {}
         """The group of each node, and when it joins."""
@@ -100,7 +102,8 @@ class Cloud:
 
     def _node(self, name: str) -> RayNode:
         group, _ = self._launched[name]
-        return RayNode({"paxoscope": group, "ray.io/node-id": name}, self.groups[group].cpus)
+        labels = {"paxoscope": group, "ray.io/node-id": name}
+        return RayNode(labels, self.groups[group].cpus, address=self.addresses.get(name, ""))
 
     def _free_cpus(self) -> dict[str, float]:
         return {

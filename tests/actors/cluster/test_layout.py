@@ -34,6 +34,60 @@ def test_a_cluster_that_restarts_with_new_ids_gets_the_same_machines() -> None:
     assert addresses("abcd") == addresses("zxwy")
 
 
+def started(generation: str, *addresses: int) -> Nodes:
+    """Return a node at each address. Their ids descend, and differ between generations."""
+    return {
+        f"{generation}{99 - number:06}{generation}": RayNode({}, 4, address=f"10.0.0.{address}")
+        for number, address in enumerate(addresses)
+    }
+
+
+def addresses_of(layout: Layout, nodes: Nodes) -> list[str]:
+    return [nodes[name].address for name in layout.hosts + layout.clients]
+
+
+@pytest.mark.parametrize("nodes_per_machine", [1, 2])
+def test_a_stored_layout_finds_its_machines_after_a_restart(nodes_per_machine: int) -> None:
+    machines = sorted([*range(8)] * nodes_per_machine)
+    before, after = started("a", *machines), started("b", *machines)
+    demand = THREE._replace(client_actors=8)
+    first = layout_of(demand, dict([*before.items()][-5:]))
+    resumed = layout_of(demand, after, Layout.parse(str(first)))
+    assert addresses_of(resumed, after) == addresses_of(first, before)
+    assert len(resumed.nodes) == len(first.nodes)
+
+
+def test_nodes_at_one_address_are_used_after_a_restart_as_they_were_before() -> None:
+    def cpus(generation: str, *earlier: Layout) -> tuple[Layout, list[int]]:
+        nodes = started(generation, *[1] * 5)
+        nodes[min(nodes)] = nodes[min(nodes)]._replace(cpus=8)
+        layout = layout_of(THREE._replace(client_actors=4), nodes, *earlier)
+        return layout, [nodes[name].cpus for name in layout.hosts + layout.clients]
+
+    first, before = cpus("a")
+    assert cpus("b", Layout.parse(str(first)))[1] == before
+
+
+def test_the_host_of_a_lost_node_displaces_nobody_at_its_address() -> None:
+    nodes = started("a", *[1] * 5)
+    before = layout_of(THREE, nodes)
+    del nodes[before.hosts[0]]
+    after = layout_of(THREE, nodes, before)
+    assert (after.hosts[1:], after.clients) == (before.hosts[1:], before.clients)
+
+
+def test_a_host_that_has_moved_stays_when_its_former_machine_rejoins() -> None:
+    nodes = started("a", *range(5))
+    first = layout_of(THREE, nodes)
+    del nodes[first.hosts[0]]
+    moved = layout_of(THREE, nodes, first)
+    assert layout_of(THREE, nodes | started("b", 0), first, moved) == moved
+
+
+def test_a_layout_of_release_1_1_has_no_addresses() -> None:
+    assert Layout.parse("a1 b2 c3; d4 d4") == Layout(("a1", "b2", "c3"), ("d4", "d4"))
+
+
 def test_only_the_host_of_a_lost_node_moves() -> None:
     before = Layout(("a", "b", "c"), ("d",))
     nodes = nodes_with(b=4, c=4, d=4, e=8)

@@ -10,8 +10,10 @@ import pytest
 from msgspec.structs import replace
 
 from actors.cluster import node_survey
+from actors.cluster.demand import Place
 from actors.cluster.layout import Layout
 from actors.cluster.node_locks import NodeLocks
+from actors.protocols.types import NodeId
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.errors import ConnectionFailed, RunFailed
 from experiments.jobs.run_download import download_runs
@@ -251,6 +253,35 @@ def test_a_job_that_has_only_the_rows_of_earlier_runs_keeps_their_layout(lab: La
         shutil.rmtree(lab.folder / table, ignore_errors=True)
     lab.sweep(replace(suite, repeats=2), new_nodes=1)
     assert lab.layouts() == [Layout(("n1", "n2", "n3"), ("n4",))] * 4
+
+
+@pytest.mark.parametrize("release", ["this", "1.1"])
+def test_a_resumed_sweep_waits_for_its_machines_after_ray_has_restarted(
+    lab: Lab, release: str
+) -> None:
+    lab.addresses = {f"n{number}": f"10.0.0.{number % 5}" for number in range(10)}
+    if release == "this":
+        lab.rivals = {"n0": ("other", 100)}  # So the first layout differs from that of a new sweep.
+        lab.sweep(replace(SUITE, repeats=1), new_nodes=5)
+    else:
+        actors = [*(NodeId("replica", host) for host in range(3)), NodeId("client_actor", 0)]
+        names = ["n1", "n2", "n3", "n4"]
+        places = dict(zip(actors, (Place(n, lab.addresses[n], 4) for n in names), strict=True))
+
+        def run(config: RunConfig) -> RunResult:
+            result = on_nodes(config, 3).with_placement(config, places)
+            return result._replace(layout="n1 n2 n3; n4")
+
+        with store.ResultsWriter(lab.folder, SUITE) as results, FakeBackend(run) as backend:
+            run_all(SUITE, expand(SUITE)[:1], backend=backend, results=results)
+        for _ in range(5):
+            lab.launch()
+    for _ in range(5):
+        lab.lose_node()
+    lab.rivals = {"n6": ("other", 100)}
+    lab.sweep(new_nodes=5)
+    assert lab.now_s >= 100
+    assert lab.layouts()[-1][:2] == (("n6", "n7", "n8"), ("n9",))
 
 
 @pytest.mark.parametrize(("nodes", "clients_apart"), [(3, 0), (4, 1)])
