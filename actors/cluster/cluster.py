@@ -223,7 +223,7 @@ class Cluster:
         )
 
     def _cpu_of_harness(self) -> CpuInterval:
-        """Return the CPU used by the driver and Ray's local processes, excluding the actors."""
+        """Return the CPU used by the driver and by Ray's services and this job's other workers."""
         actors = {process for _, process in self._measured}
         ray_s = sum(
             used_s - self._cpu_of_ray_before_s.get(process, 0.0)
