@@ -39,8 +39,9 @@ from actors.protocols.messages import Message
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.types import NodeId, RemoteProtocolError, format_error, is_host_local
 from actors.transport import handshake, ports
-from actors.transport.clock import Clock, DelayQueue
+from actors.transport.clock import Clock
 from actors.transport.codec import FrameDecoder
+from actors.transport.delayed_link import DelayedLink
 from actors.transport.framing import LENGTH, FrameReader, Frames, frame, frames
 from actors.transport.link_noise import RETRANSMIT_S, LinkNoise
 from actors.transport.send_queue import VECTORED_CHUNK_BYTES, SendQueue
@@ -145,7 +146,7 @@ class Transport:
         """Why the latest try has not reached a peer."""
         self._throttled = False
         self._delays_ms: Mapping[NodeId, float] = {}
-        self._delayed: dict[NodeId, DelayQueue] = {}
+        self._delayed: dict[NodeId, DelayedLink] = {}
         self._noise: LinkNoise | None = None
         self._network = Traffic()
         self._local = Traffic()
@@ -272,17 +273,15 @@ class Transport:
 
     def _send_delayed(self, to: NodeId, packed: Frames, messages: int) -> bool:
         """Send frames on a link that delays or drops them; return false if they were dropped."""
-        queue = self._delayed[to]
-        if self._delays_ms[to] == DROP or queue.bytes > self.queue_bytes_max:
+        if self._delays_ms[to] == DROP or self._delayed[to].size_bytes > self.queue_bytes_max:
             self.counted["messages_cut"] += messages
             return False
         self._after_link_delay(to, partial(self._write_after_delay, to, packed))
         return True
 
     def _write_after_delay(self, to: NodeId, packed: Frames, delay_s: float) -> None:
-        queue = self._delayed[to]
-        write = partial(self._write_or_drop, to, packed)
-        queue.put(queue.clock.now() + delay_s, packed.size_bytes, write)
+        link = self._delayed[to]
+        link.put(link.clock.now() + delay_s, packed)
 
     def _after_link_delay(self, peer: NodeId, act: Callable[[float], object]) -> None:
         """Call `act` with the delay of the link with a peer, as soon as it is known."""
@@ -304,7 +303,7 @@ class Transport:
             if peer not in delays_ms or delays_ms[peer] < delay_ms:
                 self._delayed.pop(peer).flush()
         for peer in delays_ms.keys() - self._delayed.keys():
-            self._delayed[peer] = DelayQueue(clock)
+            self._delayed[peer] = DelayedLink(clock, partial(self._write_or_drop, peer))
         self._delays_ms = delays_ms
         self._noise = noise
 
@@ -318,7 +317,7 @@ class Transport:
     def queued_bytes(self) -> int:
         """Return how many bytes wait, for the network or on a slow link."""
         queued = sum(connection.queued_bytes for connection in self._connected.values())
-        return queued + sum(queue.bytes for queue in self._delayed.values())
+        return queued + sum(link.size_bytes for link in self._delayed.values())
 
     def counts(self) -> dict[str, float]:
         """Return counts since the start, which never decrease. Handshakes add no bytes.

@@ -1,7 +1,9 @@
 """Tests of the behaviour that all transports share: redialling, and delays of links."""
 
 import asyncio
+import itertools
 import random
+import tracemalloc
 from collections.abc import Callable
 from types import SimpleNamespace
 from typing import cast
@@ -91,10 +93,10 @@ class Connection:
 
     def __init__(self) -> None:
         self.traffic = Traffic()
-        self.written: list[bytes] = []
+        self.written = b""
 
     def write(self, packed: Frames) -> None:
-        self.written += packed.chunks
+        self.written += b"".join(packed.chunks)
 
     def pause(self, on: bool) -> None: ...
 
@@ -104,9 +106,9 @@ class Connection:
 class Links:
     """A transport that is connected to two peers, in virtual time."""
 
-    def __init__(self) -> None:
+    def __init__(self, queue_bytes_max: int = QUEUE_BYTES_MAX) -> None:
         self.clock = VirtualClock()
-        config = Config(frame_bytes_max=1000, queue_bytes_max=QUEUE_BYTES_MAX)
+        config = Config(frame_bytes_max=10_000, queue_bytes_max=queue_bytes_max)
         self.transport = Transport(ME, config, Recorder(), b"", ())
         self.connections = {peer: Connection() for peer in (PEER, OTHER)}
         for peer, connection in self.connections.items():
@@ -124,13 +126,13 @@ class Links:
     def set_delays(self, delays_ms: dict[NodeId, float]) -> None:
         self.transport.set_delays(delays_ms, self.clock)
 
-    def sent(self, to: NodeId) -> list[bytes]:
+    def sent(self, to: NodeId) -> bytes:
         return self.connections[to].written
 
 
-def packed(*frames_of: list[bytes]) -> list[bytes]:
-    """Return the chunks of the frames of each list of messages."""
-    return [chunk for encoded in frames_of for chunk in frames(encoded, 1000).chunks]
+def packed(*frames_of: list[bytes]) -> bytes:
+    """Return the frames of each list of messages."""
+    return b"".join(chunk for encoded in frames_of for chunk in frames(encoded, 1000).chunks)
 
 
 def test_messages_on_a_cut_link_are_dropped_and_counted() -> None:
@@ -139,7 +141,7 @@ def test_messages_on_a_cut_link_are_dropped_and_counted() -> None:
     assert [links.transport.reaches(peer) for peer in (PEER, OTHER, ME)] == [False, True, False]
     assert not links.transport.send(PEER, [b"1", b"2"])
     assert links.transport.send(OTHER, [b"3"])
-    assert (links.sent(PEER), links.sent(OTHER)) == ([], packed([b"3"]))
+    assert (links.sent(PEER), links.sent(OTHER)) == (b"", packed([b"3"]))
     links.set_delays({})
     assert links.transport.send(PEER, [b"4"])
     assert links.sent(PEER) == packed([b"4"])
@@ -152,7 +154,7 @@ def test_a_slow_link_delivers_when_the_delay_is_over() -> None:
     links.set_delays({PEER: 20})
     links.transport.send(PEER, [b"1"])
     links.clock.run(0.019)
-    assert links.sent(PEER) == []
+    assert links.sent(PEER) == b""
     links.clock.run(0.020)
     assert links.sent(PEER) == packed([b"1"])
 
@@ -165,7 +167,7 @@ def test_a_link_that_gets_faster_delivers_its_queue_at_once_and_in_order() -> No
     links.transport.send(OTHER, [b"4"])
     links.set_delays({PEER: 20, OTHER: 20})
     links.transport.send(PEER, [b"3"])
-    assert (links.sent(PEER), links.sent(OTHER)) == (packed([b"1"], [b"2"]), [])
+    assert (links.sent(PEER), links.sent(OTHER)) == (packed([b"1"], [b"2"]), b"")
     links.clock.run(0.020)
     assert (links.sent(PEER), links.sent(OTHER)) == (packed([b"1"], [b"2"], [b"3"]), packed([b"4"]))
 
@@ -176,10 +178,10 @@ def test_healing_a_slow_link_delivers_its_queue_at_once() -> None:
     links.transport.send(PEER, [b"12"])
     links.transport.send(PEER, [b"345"])
     waiting = packed([b"12"], [b"345"])
-    assert links.transport.queued_bytes() == 2 * 7 + sum(map(len, waiting))
+    assert links.transport.queued_bytes() == 2 * 7 + len(waiting)
     links.set_delays({})
     links.transport.send(PEER, [b"6"])
-    assert links.sent(PEER) == [*waiting, *packed([b"6"])]
+    assert links.sent(PEER) == waiting + packed([b"6"])
     assert links.transport.queued_bytes() == 2 * 7
     links.clock.run(2e3)
     assert links.sent(PEER) == waiting + packed([b"6"])
@@ -205,6 +207,28 @@ def test_the_queue_of_a_slow_link_is_bounded() -> None:
     assert links.transport.counts()["messages_cut"] == 2
 
 
+@pytest.mark.parametrize(
+    "sends",
+    [[[6]], [[20]], [[20], [20], [5000]], [[20, 20]], [[6] * 300]],
+    ids=["tiny", "small", "mixed", "two frames", "many frames"],
+)
+def test_a_slow_link_takes_at_most_twice_its_queue_in_memory(sends: list[list[int]]) -> None:
+    limit = max(1 << 16, 1000 * len(sends[0]))  # Building one send takes memory, too.
+    links = Links(limit)
+    links.set_delays({PEER: 1e6})
+    tracemalloc.start()
+    try:
+        for sizes in itertools.cycle(sends):
+            links.clock.run(links.clock.now() + 1e-3)
+            if not links.transport.send(PEER, [bytes(size) for size in sizes], apart=True):
+                break
+        _, peak_bytes = tracemalloc.get_traced_memory()
+    finally:
+        tracemalloc.stop()
+    assert limit < links.transport.queued_bytes()
+    assert peak_bytes <= 2 * limit
+
+
 # --- Noise ----------------------------------------------------------------------------------------
 
 
@@ -217,7 +241,7 @@ def test_a_lost_message_is_late_and_delays_the_messages_behind_it() -> None:
     for message in (b"lost", b"behind"):
         links.transport.send(PEER, [message])
     links.clock.run(0.069)
-    assert links.sent(PEER) == []
+    assert links.sent(PEER) == b""
     links.clock.run(0.071)
     assert links.sent(PEER) == packed([b"lost"], [b"behind"])
 
