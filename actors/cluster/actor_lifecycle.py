@@ -71,7 +71,7 @@ class ActorLifecycle:
         self.group = ActorGroup()
         self.placement = PlacementGroups(config, placement)
         self.places: dict[NodeId, Place] = {}
-        """Where each actor runs. It is filled in one step, so another thread may copy it."""
+        """Where each actor runs. Its keys are added in one step, so another thread may copy it."""
         self.core_conditions: list[CoreConditions] = []
         """The conditions on each host node whose soft quotas have ended."""
         self._config = config
@@ -147,11 +147,20 @@ class ActorLifecycle:
         launched = await self.group.call_all_within(
             timeout_s, addresses, RunActor.launch, code_digest()
         )
+        if not is_restart:
+            await self._record_versions(addresses)
         alive = launched.keys() & self.group.members.keys()
         for address in alive:
             member = self.group.members[address]
             member.process, member.endpoint = launched[address]
         return alive
+
+    async def _record_versions(self, addresses: Collection[NodeId]) -> None:
+        """Add each actor's package versions to its place."""
+        timeout_s = _start_timeout_s(addresses)
+        found = await self.group.call_all_within(timeout_s, addresses, RunActor.package_versions)
+        for actor, versions in found.items():
+            self.places[actor] = self.places[actor]._replace(versions=versions)
 
     async def _pin(self, addresses: Collection[NodeId]) -> None:
         """Pin actors to cores, which depend on the hosts that share their pool of cores."""

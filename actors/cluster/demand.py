@@ -30,6 +30,8 @@ class Place(NamedTuple):
     node_id: str
     address: str
     cpus: int
+    versions: Mapping[str, str] = {}
+    """The actor's versions of the measured packages, by name; empty until it has started."""
 
 
 Nodes = dict[str, RayNode]

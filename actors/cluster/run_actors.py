@@ -9,7 +9,7 @@ import gc
 import logging
 import os
 import time
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import AsyncExitStack, suppress
 from functools import cache
 from pathlib import Path
@@ -32,6 +32,7 @@ from actors.protocols.speeds import HostSpeeds
 from actors.protocols.types import NodeId, ReplicaId, Role, describe_error
 from actors.runtime.machine import CpuInterval, CpuUsed, cpu_used
 from actors.runtime.metrics import MetricsTable
+from actors.runtime.package_versions import measured_versions
 from actors.runtime.sampled_runner import POLL_S, SampledRunner
 from actors.runtime.tracing.raw_trace import RawTrace
 from actors.transport.transport import TransportAddress
@@ -113,6 +114,10 @@ class RunActor:
         operating_system.raise_limit_of_open_files()  # `ray start` inherits its shell's limit.
         operating_system.keep_free_memory()
         return os.getpid(), await self.listen()
+
+    async def package_versions(self) -> Mapping[str, str]:
+        """Return this process's versions of the measured packages, by name."""
+        return measured_versions()
 
     async def listen(self) -> TransportAddress:
         """Return the endpoint. An actor that receives no messages has no port."""

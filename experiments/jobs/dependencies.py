@@ -19,6 +19,7 @@ from packaging.requirements import Requirement
 from packaging.specifiers import SpecifierSet
 from packaging.utils import canonicalize_name
 
+from actors.runtime.package_versions import MEASURED_PACKAGES
 from experiments.errors import InputError
 from experiments.jobs.job_client import RayJobClient
 from experiments.storage import environment
@@ -47,8 +48,8 @@ def pip_requirements(client: RayJobClient, dependencies: Dependencies) -> list[s
     supported = _supported_on(python)
     wanted = _pinned_for(python, supported)
     if dependencies == "auto":
-        measured = [each for each in wanted if each.name in environment.MEASURED_PACKAGES]
-        others = [each for each in supported if each.name not in environment.MEASURED_PACKAGES]
+        measured = [each for each in wanted if each.name in MEASURED_PACKAGES]
+        others = [each for each in supported if each.name not in MEASURED_PACKAGES]
         lacking = sorted(str(each) for each in measured + others if not _is_met(each, installed))
         if not lacking:
             return []

@@ -10,6 +10,7 @@ from actors.cluster.telemetry import TelemetryUpdate
 from actors.protocols.types import NodeId, ReplicaId
 from experiments.metrics.host_usage import usage_by_host
 from experiments.metrics.node_usage import NodeLoad, live_load, load_by_actor
+from experiments.schema.tables import VERSION_COLUMNS
 from experiments.suite.run_config import RunConfig
 
 Places = Mapping[NodeId, Place]
@@ -63,6 +64,7 @@ def _rows(places: Places, loads: Mapping[str, NodeLoad], leader: ReplicaId | Non
             "address": place.address,
             "cpus": place.cpus,
             **load_of_node.get(place.node_id, NodeLoad())._asdict(),
+            **{column: place.versions.get(name, "") for name, column in VERSION_COLUMNS.items()},
         }
         for actor, place in places.items()
     ]

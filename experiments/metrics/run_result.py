@@ -24,6 +24,7 @@ from experiments.metrics.history_file import to_edn
 from experiments.metrics.measurement_window import measured_window
 from experiments.metrics.placement_rows import Places, measured_rows
 from experiments.metrics.stopping_rule import StoppingRule
+from experiments.metrics.version_mismatch import version_mismatch
 from experiments.schema.phases import ALL, mean_phases
 from experiments.schema.rows import as_run
 from experiments.schema.tables import (
@@ -82,6 +83,8 @@ class RunResult(NamedTuple):
     """Both are nan without a soft quota; see `RunMetrics`."""
     link_capacity_rps: float = math.nan
     """The throughput that the surveyed links allow; nan if that is not known."""
+    version_mismatch: str = ""
+    """The package versions in which the run's Ray nodes differed, with those nodes."""
 
     def measured_config(self, config: RunConfig) -> RunConfig:
         """Return the configuration of the run, with the times of its measurement window."""
@@ -101,9 +104,10 @@ class RunResult(NamedTuple):
         return self._replace(tables={**self.tables, "phases": phases}, clock_error_ms=error_ms)
 
     def with_placement(self, config: RunConfig, places: Places) -> "RunResult":
-        """Return this result of a run on Ray with the table `placement`."""
+        """Return this result of a run on Ray with the table `placement` and `version_mismatch`."""
         rows = measured_rows(self.measured_config(config), places, self.tables["counters"])
-        return self._replace(tables={**self.tables, "placement": pd.DataFrame(rows)})
+        tables = {**self.tables, "placement": pd.DataFrame(rows)}
+        return self._replace(tables=tables, version_mismatch=version_mismatch(rows))
 
     @classmethod
     def failed(cls, reason: str) -> "RunResult":

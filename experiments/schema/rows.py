@@ -145,6 +145,7 @@ class Run(RunOrPoint):
     clients_apart: float
     host_cpu_id: float
     layout: str
+    version_mismatch: str
     clock_error_ms: float
     background_cpu_share: float
     batch_loss_share: float
@@ -170,6 +171,7 @@ class Run(RunOrPoint):
     pyarrow_version: str
     msgspec_version: str
     uvloop_version: str
+    xxhash_version: str
     python_version: str
     cpu_model: str
     cores: int

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 
+from actors.runtime.package_versions import MEASURED_PACKAGES
 from experiments.schema.phases import PHASE_COLUMNS
 
 HISTORY_FILE = "history.edn"
@@ -31,6 +32,8 @@ PHASES_COLUMNS: Columns = {
     "samples": int,
     **dict.fromkeys(PHASE_COLUMNS, float),
 }
+VERSION_COLUMNS = {name: f"{name}_version" for name in MEASURED_PACKAGES}
+"""The column of each measured package in the table `placement`."""
 PLACEMENT_COLUMNS: Columns = {
     "actor": str,
     "role": str,
@@ -45,6 +48,7 @@ PLACEMENT_COLUMNS: Columns = {
     "network_mbit_s_out": float,
     "network_mbit_s_in": float,
     "soft_quota": float,
+    **dict.fromkeys(VERSION_COLUMNS.values(), str),
 }
 
 TABLES: Mapping[str, Columns] = {

@@ -17,13 +17,12 @@ from packaging.utils import canonicalize_name
 
 from actors import operating_system
 from actors.runtime.cores import available_cores
+from actors.runtime.package_versions import measured_versions
 from experiments import __version__
 
 COMMIT_FILE = "COMMIT"
 """Holds the commit of code that was copied from a checkout."""
 
-MEASURED_PACKAGES = ("ray", "numpy", "pandas", "pyarrow", "msgspec", "uvloop")
-"""Packages that affect the speed of a run."""
 _SOURCE_FOLDERS = ("actors", "experiments", "dashboards", "paxoscope")
 ROOT = Path(__file__).parents[2]
 """The folder that holds Paxoscope's packages."""
@@ -33,7 +32,7 @@ def describe() -> dict[str, str | int]:
     """Return versions, machine and commit, one entry per column of the table of runs."""
     return {
         "paxoscope_version": __version__,
-        **{f"{name}_version": metadata.version(name) for name in MEASURED_PACKAGES},
+        **{f"{name}_version": version for name, version in measured_versions().items()},
         "python_version": platform.python_version(),
         "cpu_model": operating_system.cpu_model(),
         "cores": available_cores(),

@@ -1,7 +1,7 @@
 """The placement of one run on Ray: its nodes with their actors, stored or in progress."""
 
 import math
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -11,6 +11,7 @@ import pandas as pd
 from msgspec import Struct
 
 from actors.cluster.layout import ID_DIGITS, Layout
+from experiments.schema.node_names import node_names
 from experiments.storage import store
 from experiments.storage.table_files import ResultsError, digests_of
 
@@ -85,15 +86,15 @@ def to_placement(rows: Iterable[Row]) -> Placement | None:
     by_node: defaultdict[str, list[Row]] = defaultdict(list)
     for row in in_order:
         by_node[row["node_id"]].append(row)
-    nodes_at = Counter(actors[0]["address"] for actors in by_node.values())
+    names = node_names(in_order)
     return Placement(
-        nodes=tuple(_node(actors, nodes_at) for actors in by_node.values()),
+        nodes=tuple(_node(actors, names[node_id]) for node_id, actors in by_node.items()),
         leader=next((row["number"] for row in in_order if row["leads"]), None),
     )
 
 
-def _node(actors: Sequence[Row], nodes_at: Mapping[str, int]) -> PlacedNode:
-    """Return the node of some rows, given the number of nodes at each address."""
+def _node(actors: Sequence[Row], name: str) -> PlacedNode:
+    """Return the node of some rows."""
 
     def numbers(role: str) -> tuple[int, ...]:
         return tuple(row["number"] for row in actors if row["role"] == role)
@@ -101,10 +102,9 @@ def _node(actors: Sequence[Row], nodes_at: Mapping[str, int]) -> PlacedNode:
     def measure(column: str) -> float | None:
         return float(actors[0][column]) if math.isfinite(actors[0][column]) else None
 
-    address, node_id = actors[0]["address"], actors[0]["node_id"]
     return PlacedNode(
-        name=address if nodes_at[address] == 1 else f"{address} ({node_id[-ID_DIGITS:]})",
-        node_id=node_id,
+        name=name,
+        node_id=actors[0]["node_id"],
         cpus=actors[0]["cpus"],
         host_cores=measure("host_cores"),
         replicas=numbers("replica"),

@@ -54,7 +54,7 @@ from experiments.schema.peak_roles import TRIAL
 from experiments.schema.points import varying
 from experiments.schema.rows import Run, runs_in
 from experiments.schema.suite_membership import is_of_stored_suite, is_of_suite
-from experiments.schema.tables import TABLES
+from experiments.schema.tables import TABLES, VERSION_COLUMNS
 from experiments.schema.validity import OK, is_valid
 from experiments.storage import journal, presentations
 from experiments.storage.answers import Answers, found_by_searches
@@ -134,6 +134,7 @@ ADDED_COLUMNS = {
     "machines": math.nan,
     "clients_apart": math.nan,
     "layout": "",
+    **dict.fromkeys(("xxhash_version", "version_mismatch"), ""),
     "precision": 0.0,
     "former_rate": 0.0,
     "revision": 0,
@@ -382,6 +383,9 @@ def measurements(
     table = to_pandas(pa.concat_tables(tables, promote_options="permissive"))
     if name == "placement" and "soft_quota" not in table:  # Releases up to 1.1 lack it.
         table["soft_quota"] = 0.0
+    if name == "placement":  # They also lack the versions.
+        for column in VERSION_COLUMNS.values():
+            table[column] = table[column].fillna("") if column in table else ""
     _check_columns(table, ["run_id", *TABLES[name]], folder / name)
     return table
 

@@ -2,6 +2,8 @@
 
 import pandas as pd
 
+from actors.notation.formatting import listed
+from actors.runtime.package_versions import MEASURED_PACKAGES
 from experiments.analysis.real_hardware import has_clients_on_hosts
 from experiments.analysis.warnings.rule import Rule
 from experiments.metrics.bottlenecks.detection import LOST_QUOTA_SHARE_MAX, REAL_SATURATED_SHARE
@@ -46,6 +48,16 @@ ABOUT_HARDWARE = {
         message="Clients shared a host's node, and so its link and cores. That may favour one "
         "protocol",
         manual_fix="Give the clients their own node, and rerun into a new result folder.",
+        concerns=("throughput", "latency"),
+    ),
+    "mixed-versions": Rule(
+        condition="The Ray nodes of a run had different versions of a package that affects speed: "
+        f"{listed(MEASURED_PACKAGES, 'or')}.",
+        finds=lambda runs: runs["version_mismatch"] != "",
+        message="The nodes had different package versions: {version_mismatch}. Some nodes may be "
+        "slower for that reason, which may favour one protocol",
+        manual_fix="Install the same versions on all nodes, restart Ray, and rerun into a new "
+        "result folder.",
         concerns=("throughput", "latency"),
     ),
     "saturated-machine": Rule(

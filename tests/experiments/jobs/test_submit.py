@@ -76,7 +76,12 @@ def test_dependencies_are_installed_if_the_head_has_other_versions(
 
 @pytest.mark.parametrize(
     ("name", "version", "installs"),
-    [("kaleido", "1.5.99", False), ("kaleido", "0.2.1", True), ("numpy", "2.3.99", True)],
+    [
+        ("kaleido", "1.5.99", False),
+        ("kaleido", "0.2.1", True),
+        ("numpy", "2.3.99", True),
+        ("xxhash", "3.6.99", True),
+    ],
 )
 def test_a_supported_version_will_do_unless_it_affects_measurements(
     client: FakeClient, name: str, version: str, installs: bool

@@ -307,6 +307,7 @@ def _run(protocol: str, replicas: int, clients: int, repeat: int, noise: float) 
         "machines": float(replicas),
         "clients_apart": 1.0,
         "layout": "",
+        "version_mismatch": "",
         "background_cpu_share": 0.02,
         "started_at": f"2026-03-0{1 + repeat}T10:00:00+00:00",
         "wall_s": 6.5,
@@ -334,6 +335,7 @@ def _run(protocol: str, replicas: int, clients: int, repeat: int, noise: float) 
         "paxoscope_version": "0.1.0",
         "python_version": "3.11.9",
         "ray_version": "2.60.0",
+        "xxhash_version": "4.1.0",
     }
     return results | msgspec.structs.asdict(config)
 

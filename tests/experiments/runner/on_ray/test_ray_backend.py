@@ -87,6 +87,10 @@ def _assert_tables_are_as_documented(config: RunConfig, measured: RunResult) -> 
     coordinators = {"coordinator": hosts} if PROTOCOLS.find(config.protocol).coordinator else {}
     assert actors == {"replica": hosts, "client_actor": [-1] * config.client_actors} | coordinators
     assert sorted(measured.tables["placement"]["actor"]) == sorted(set(counters["actor"]))
+    for column, version in environment.describe().items():
+        if column in TABLES["placement"]:
+            assert set(measured.tables["placement"][column]) == {version}
+    assert measured.version_mismatch == ""
     answered = timeline.groupby("client_actor")["completed"].sum()
     assert (answered > 0).sum() == len(actors["client_actor"])
     assert not counters.duplicated(["actor", "bin"]).any()
