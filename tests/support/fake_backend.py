@@ -69,8 +69,12 @@ class FakeBackend:
     """Finishes every run immediately with the result of `behave`."""
 
     def __init__(
-        self, behave: Callable[[RunConfig], RunResult] = measured, node: Node = WORKSTATION
+        self,
+        behave: Callable[[RunConfig], RunResult] = measured,
+        node: Node = WORKSTATION,
+        measure_links: Callable[[], list[Link]] = list,
     ) -> None:
+        self._measure_links = measure_links
         self._node = node
         self._behave = behave
         self.ran: list[RunConfig] = []
@@ -87,7 +91,7 @@ class FakeBackend:
         return [self._node]
 
     def measure_links(self, _: RunConfig) -> list[Link]:
-        return []
+        return self._measure_links()
 
     def run_all(self, runs: Iterable[RunSpec]) -> Iterator[RunEvent]:
         assert self.is_open

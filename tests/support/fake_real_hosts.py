@@ -80,9 +80,12 @@ class FakeRealHosts:
     def __init__(self, monkeypatch: pytest.MonkeyPatch, folder: Path) -> None:
         self.folder = folder
         self.node = WORKSTATION
+        self.measure_links = list
         self.behave: Behave = served
         self.ran: list[RunConfig] = []
-        use_fake_backends(monkeypatch, lambda _: FakeBackend(self._run, self.node))
+        use_fake_backends(
+            monkeypatch, lambda _: FakeBackend(self._run, self.node, self.measure_links)
+        )
 
     def run(self, suite: str = "real_hosts", **settings) -> paxoscope.Results:
         self.ran = []

@@ -1,18 +1,23 @@
 """Synthetic runs on real hosts, from the samples of three hosts and their clients."""
 
 import math
+from collections.abc import Sequence
 from typing import Any
 
 import numpy as np
 import pandas as pd
 
+from actors.cluster.links import Link
 from experiments.metrics.run_result import RunResult
+from experiments.metrics.surveyed_links import with_surveyed_links
 from experiments.runner.sweep import row_of
 from experiments.schema.rows import Run
 from experiments.schema.tables import TABLES, TIMELINE_COLUMNS
 from experiments.storage import environment
 from experiments.suite import Suite, run_of
+from experiments.suite.definition import Survey
 from experiments.suite.run_config import BIN_S, RunConfig
+from tests.support.links import address_of
 
 SUITE = Suite(name="nodes")
 BINS = np.arange(30)
@@ -42,6 +47,7 @@ def measured_with(
     *,
     coordinators: Samples | None = None,
     nodes: int = 3,
+    links: Sequence[Link] = (),
     **settings: Any,
 ) -> tuple[Run, dict[str, pd.DataFrame]]:
     """Return a run and its tables. The leader has the samples of all hosts, and its own."""
@@ -59,8 +65,14 @@ def measured_with(
     tables["timeline"] = pd.DataFrame(idle | ends | {"bin": BINS, "completed": 100})
     config = RunConfig(**{"protocol": "spaxos", "warmup_s": 1, "duration_s": 2, **settings})
     result = RunResult("ok", "ok", tables, nodes=nodes, background_cpu_share=0.0)
+    if links:
+        placement = pd.DataFrame(actors)[["actor", "role", "host"]]
+        addresses = placement["host"].replace(-1, 3).map(address_of)
+        tables["placement"] = placement.assign(number=placement["host"], address=addresses)
+        survey = Survey(can_pin=True, client_actors_max=1, links=tuple(links))
+        result = with_surveyed_links(config, result._replace(clients_apart=1.0), survey)
     run = row_of(SUITE, run_of(SUITE, config), result, {**environment.describe(), "cores": 8})
-    return run, {name: table.assign(run_id=run["run_id"]) for name, table in tables.items()}
+    return run, {name: table.assign(run_id=run["run_id"]) for name, table in result.tables.items()}
 
 
 def _actor(role: str, number: int) -> dict[str, Any]:

@@ -17,7 +17,7 @@ from experiments.analysis.curves.light_load import BUSY_SHARE, busy_share, is_bu
 from experiments.model.capacity import request_bytes_in_batch
 from experiments.runner.planning import margins
 from experiments.runner.planning.rates import requests_before_steady
-from experiments.runner.planning.windows import unbatched_capacity_rps
+from experiments.runner.planning.windows import modelled, unbatched_capacity_rps
 from experiments.runner.search.peak_search import Search
 from experiments.schema.rows import Run
 from experiments.storage.half_peak_rate import half_peak_rate_rps, round_rate_rps
@@ -66,6 +66,10 @@ def light_limit_rps(search: Search, peak_rps: float) -> float:
         return math.inf
     if has_model(search):
         return BUSY_SHARE * unbatched_capacity_rps(search.peak)
+    peak = search.peak
+    if peak.is_unmodelled and peak.protocol in PROTOCOLS.built_in():
+        unbatched_rps = (peak.soft_quota_cores or 1) * unbatched_capacity_rps(modelled(peak))
+        return min(PEAK_SHARE * peak_rps, BUSY_SHARE * unbatched_rps)
     return PEAK_SHARE * peak_rps
 
 

@@ -17,10 +17,10 @@ from experiments.suite import RunSpec, Suite
 from experiments.suite.definition import with_soft_quota
 from experiments.suite.run_config import QUOTA_CORES_MIN
 
-QUOTAS_CORES = (fairness.QUOTA_MAX, 0.3, 0.2, 0.1, 0.05, 0.03, 0.02, QUOTA_CORES_MIN)
+QUOTAS_CORES = (fairness.QUOTA_MAX, 0.3, 0.2, 0.1, 0.05, 0.03, 0.02, 0.015, QUOTA_CORES_MIN)
 """The quotas to choose from. The steps are coarse, so that two surveys mostly choose the same."""
 
-LINK_SHARE_MAX = 0.5
+LINK_SHARE_MAX = 0.6
 """The share of a link that a pilot's load may fill. A search raises that load further."""
 
 _PILOT_CORES = 0.05

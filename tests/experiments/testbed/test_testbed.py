@@ -63,6 +63,15 @@ runpy.run_module("experiments", run_name="__main__")
 """
 """`paxoscope`, with a short wait for the replacement of a lost node."""
 
+SURVEY = """
+import json
+from experiments.runner.on_ray.ray_backend import RayBackend
+from experiments.suite.run_config import RunConfig
+with RayBackend("auto") as backend:
+    links = backend.measure_links(RunConfig())
+print(json.dumps([(link.address, link.up.mbit_s, link.down.mbit_s) for link in links]))
+"""
+
 
 class Sweep:
     """The command `paxoscope run` on a test bed, with the suite `BIG` and overrides."""
@@ -491,3 +500,25 @@ def test_the_number_of_test_beds_is_limited(
     monkeypatch.setattr(beds, "NUMBER_MAX", 0)
     with pytest.raises(InputError, match="0 test beds exist"):
         beds.allocate()
+
+
+def test_a_survey_measures_each_direction_of_each_link(bed: Testbed) -> None:
+    for host in bed.hosts:
+        bed.network.limit_rate(host, 40, 40)
+    slow = bed.hosts[2]
+    bed.network.limit_rate(slow, 20, 10)
+    try:
+        done = subprocess.run(
+            bed.command([sys.executable, "-c", SURVEY]),
+            env=bed.environment(),
+            capture_output=True,
+            text=True,
+            timeout=TIMEOUT_S,
+            check=False,
+        )
+    finally:
+        bed.set_limits(LIMITS)
+    assert done.returncode == 0, done.stderr
+    rates = {address: tuple(each) for address, *each in json.loads(done.stdout.splitlines()[-1])}
+    assert rates.pop(bed.network.address(slow)) == pytest.approx((20, 10), rel=0.1)
+    assert [*rates.values()] == [pytest.approx((40, 40), rel=0.1)] * 3

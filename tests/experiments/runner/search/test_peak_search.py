@@ -12,6 +12,7 @@ from experiments.analysis.estimates.estimate import AT_LEAST
 from experiments.analysis.sweep import Sweep
 from experiments.analysis.warnings.result_checks import group_by_rule
 from experiments.runner.search.peak_search import PeakPlan
+from experiments.runner.search.trials import best_trial
 from experiments.schema.bottleneck import RESOURCES
 from experiments.storage import store
 from experiments.storage.answers import Answers
@@ -227,7 +228,7 @@ def test_a_busy_cpu_gets_more_clients_and_larger_batches_until_that_gains_nothin
     trials, peak = _trials_on_real_hosts("CPU", half_speed_clients=4000)
     assert [each.clients for each in trials] == [4000, 16_000, 64_000, 190_000]
     assert [each.batch_bytes_max for each in trials] == [65_507, 1 << 18, 1 << 20, 1 << 20]
-    assert peak.clients == 190_000, "they give a latency of about 1 s"
+    assert peak.clients == 64_000, "they reach 96% of the last trial, which takes about 1 s"
 
 
 def test_a_search_crosses_a_plateau_of_one_step() -> None:
@@ -282,3 +283,25 @@ def test_without_batching_the_window_covers_the_requests_of_a_round_trip() -> No
     base = {"backend": "simulation", "protocol": "multipaxos", **hosts}
     (first,) = PeakPlan(parse({"name": "far", "peak": True, "base": base}), Answers()).ready()
     assert first.config.window > 6200 * 0.2
+
+
+@pytest.mark.parametrize(
+    ("rates_rps", "lags", "confirmed"),
+    [
+        ((60, 96, 99, 100), (0, 0, 0, 0), 1),
+        ((60, 94, 98, 100), (0, 0, 0, 0.2), 2),
+        ((60, 97, 99, 100), (0, 0.2, 0, 0), 2),
+        ((60, 97, 99, 100), (0, 0.2, 0.2, 0.2), 1),
+    ],
+)
+def test_real_hosts_confirm_the_smallest_load_near_the_best_and_prefer_no_lag(
+    rates_rps, lags, confirmed
+) -> None:
+    saturated = {"limited_by": "CPU", "busiest_resource": "CPU of the leader", "busiest_share": 1.0}
+    trials = [
+        (RunConfig(clients=4000 * 4**step), saturated | {"throughput_rps": rps})
+        for step, rps in enumerate(rates_rps)
+    ]
+    for (_, row), lag in zip(trials, lags, strict=True):
+        row["follower_lag_share"] = lag
+    assert best_trial(trials) == best_trial(trials[::-1]) == trials[confirmed]

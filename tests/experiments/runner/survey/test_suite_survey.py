@@ -1,7 +1,11 @@
 """A new folder surveys its nodes once, and its automatic sweep gets the fair settings."""
 
+import re
+from unittest.mock import Mock
+
 import pytest
 
+from actors.cluster.errors import ClusterError
 from experiments.metrics.run_result import RunResult
 from experiments.runner.preparation import prepare_sweep
 from experiments.runner.search.equal_load import EqualLoadPlan
@@ -9,7 +13,9 @@ from experiments.runner.search.peak_search import PeakPlan
 from experiments.storage import store
 from experiments.storage.answers import Answers
 from experiments.suite import parse
+from tests.support.fake_backend import FakeBackend
 from tests.support.fake_real_hosts import served
+from tests.support.links import address_of, links_of
 
 QUICK = {"protocol": "jpaxos", "repeats": 1, "arrival_rate_rps": 1000}
 PINNED = {"survey": {"can_pin": True, "client_actors_max": 4}}
@@ -88,3 +94,38 @@ def test_a_folder_without_a_valid_run_is_surveyed_again(hosts) -> None:
     hosts.node, hosts.behave = repaired, served
     hosts.run("leader_link", **QUICK)
     assert {(each.request_bytes, each.cores_per_host) for each in hosts.ran} == {(4096, 1)}
+
+
+@pytest.mark.system
+def test_measured_links_size_the_requests_and_are_stored_once(hosts, capsys) -> None:
+    hosts.node = hosts.node._replace(link_mbit_s=10_000.0)
+    hosts.measure_links = lambda: links_of(193, 60, 193, 1000)
+    results = hosts.run("leader_link", **QUICK)
+    assert {each.request_bytes for each in hosts.ran} == {2048}
+    assert re.search(rf"{address_of(1)} +host 1 +60 +60", "".join(capsys.readouterr()))
+    assert re.search(r"60 to 193 Mbit/s.*1,000 Mbit/s.*host 1\D+31", results.methods())
+
+    hosts.measure_links = pytest.fail
+    hosts.run("leader_link", **QUICK | {"repeats": 2})
+    assert {each.request_bytes for each in hosts.ran} == {2048}
+
+
+@pytest.mark.system
+def test_a_survey_that_fails_once_is_repeated(hosts) -> None:
+    hosts.measure_links = Mock(side_effect=[ClusterError("it is late"), links_of(20, 20, 20, 20)])
+    hosts.run("leader_link", **QUICK)
+    assert {each.request_bytes for each in hosts.ran} == {1024}
+
+
+@pytest.mark.system
+@pytest.mark.parametrize(("step", "cores_per_host"), [("survey", 0), ("measure_links", 1)])
+def test_after_two_failures_a_sweep_says_what_it_assumes(
+    hosts, monkeypatch, capsys, step, cores_per_host
+) -> None:
+    failing = Mock(side_effect=ClusterError("port 19001 is closed"))
+    monkeypatch.setattr(FakeBackend, step, failing)
+    hosts.run("leader_link", **QUICK)
+    assert failing.call_count == 2
+    assert {(c.request_bytes, c.cores_per_host) for c in hosts.ran} == {(65_536, cores_per_host)}
+    said = " ".join("".join(capsys.readouterr()).split())
+    assert re.search(r"port 19001 is closed.*64 KiB.*--out", said)
