@@ -31,6 +31,14 @@ def test_the_speedups_from_offloading(row: tuple[str, ...], tmp_path: Path) -> N
     assert [rates["pigraft"], rates["sraft"]] == pytest.approx([*map(float, gains)], abs=0.1)
 
 
+def test_the_peaks_with_the_costs_of_the_authors_jpaxos(tmp_path: Path) -> None:
+    (row,) = re.findall(r"\(`java17`\) \| ([\d,]+) \| ([\d,]+) \| ([\d.]+) \|", FINDINGS_PAGE)
+    *stated_rps, ratio = (float(cell.replace(",", "")) for cell in row)
+    rates = peaks("java17_replicas", tmp_path, "protocol", replicas=11)["throughput_rps"]
+    assert [rates["jpaxos"], rates["spaxos"]] == pytest.approx(stated_rps, rel=0.01)
+    assert rates["spaxos"] / rates["jpaxos"] == pytest.approx(ratio, abs=0.05)
+
+
 def test_the_latencies_at_low_load(tmp_path: Path) -> None:
     (stated,) = re.findall(
         r"takes ([\d.]+) ms with Raft, ([\d.]+) ms with relays and ([\d.]+) ms", FINDINGS_TEXT

@@ -3,6 +3,7 @@
 import re
 from pathlib import Path
 
+import pandas as pd
 import pytest
 
 import paxoscope
@@ -116,12 +117,20 @@ def test_the_throughput_with_one_broken_link_at_saturation(tmp_path: Path):
     faults = ["", "2 cut host 0 from host 2"]
     hosts = {"backend": "simulation", "profile": "ethernet-10mbit"}
     load = {"clients": 120, "request_bytes": 1000, "duration_s": 30}
-    points = paxoscope.run(
+    runs = paxoscope.run(
         out=tmp_path, parallel=1, protocol=["jpaxos", "spaxos"], faults=faults, **hosts, **load
-    ).points
-    whole, cut = (points[points.faults == each].set_index("protocol") for each in faults)
+    ).runs
+    whole, cut = (runs[runs.faults == each].set_index("protocol") for each in faults)
     percents = 100 * (cut["throughput_rps"] / whole["throughput_rps"] - 1)
     assert percents.to_dict() == pytest.approx({"jpaxos": int(gain), "spaxos": -int(loss)}, abs=1)
+
+    leader_bytes = [each.loc["jpaxos", "bytes_per_request_leader_host"] for each in (whole, cut)]
+    assert leader_bytes == pytest.approx([2000, 1000], rel=0.1)
+    counters = pd.read_parquet(tmp_path / "counters" / f"{cut.loc['jpaxos', 'run_id']}.parquet")
+    totals = counters.groupby("host").sum(numeric_only=True)
+    executed = totals["requests_executed"]
+    assert executed[2] == pytest.approx(executed[0], rel=0.01)
+    assert totals.loc[1, "network_bytes_out.CatchUpResponse"] > 0.9 * 1000 * executed[2]
 
 
 def test_only_helped_elections_end_a_constrained_election(tmp_path: Path):
