@@ -76,7 +76,7 @@ def place_texts(traces: Sequence[Any], x: Scale, y: Scale, size: tuple[float, fl
             collisions = is_outside + sum(map(box.overlaps, taken))
             costs[side] = (
                 collisions,
-                box.covers(markers, curve.marker.size / 1.7),
+                box.covers(markers, _marker_size(curve, index) / 1.7),
                 box.covers(on_lines),
             )
         side = min(costs, key=costs.__getitem__)
@@ -123,8 +123,13 @@ def _in_turn(curves: Sequence[Any]) -> Iterator[tuple[int, int, bool]]:
 def _boxes(curve: Any, index: int, place: _Places) -> dict[str, _Box]:
     """Return the space that a text would take on each side of its marker."""
     half_size = np.array([width_of(curve.text[index], SMALL_TEXT) / 2, 0.42 * SMALL_TEXT])
-    distance = curve.marker.size / 1.6 + 1  # As in Plotly.
+    distance = _marker_size(curve, index) / 1.6 + 1  # As in Plotly.
     return {
         side: _Box(place + np.multiply(direction, half_size + distance), half_size)
         for side, direction in _SIDES.items()
     }
+
+
+def _marker_size(curve: Any, index: int) -> float:
+    """Return a marker's size. A trace has either one size, or one per marker."""
+    return float(np.broadcast_to(curve.marker.size, len(curve.x))[index])

@@ -1,7 +1,6 @@
 """The picture alone tells the settings of each marker, and a line follows only its own setting.
 
 The picture is the legend, the titles of panels, the ticks, the labels at markers, and the notes.
-The first screen's latency figure leaves the client counts to the throughput figure beside it.
 The ids of the rows, which a marker carries for clicks, serve only to check what it says.
 """
 
@@ -96,6 +95,7 @@ def drawn_view(draw: Draw, sweep: Sweep) -> View:
 
 def figures_of(points: pd.DataFrame, view: View) -> Iterator[go.Figure]:
     yield headline.throughput(None, points, view)
+    yield headline.latency(points, view)
     yield custom(points, x="throughput_rps", y="latency", view=view)
     for name, entry in CATALOGUE.items():
         # The figure of the best settings says that its markers differ in many, and not how.
@@ -126,15 +126,7 @@ def named_values(text: str, key: str) -> set[Any]:
     }
 
 
-def clients_by_throughput(figure: go.Figure) -> dict[float, Any]:
-    """Return the client count that a throughput figure shows for each of its values."""
-    traces = figure.select_traces({"hoverinfo": "text"})
-    pairs = {y: x for trace in traces for x, y in zip(trace.x, trace.y, strict=True)}
-    return pairs if figure.layout.meta["x"] == "clients" else {}
-
-
-def assert_is_traceable(figure: go.Figure, sweep: Sweep, beside: go.Figure | None = None) -> None:
-    clients = clients_by_throughput(beside) if beside else {}
+def assert_is_traceable(figure: go.Figure, sweep: Sweep) -> None:
     along = figure.layout.meta["x"]
     traces = list(figure.select_traces({"hoverinfo": "text"}))
     assert traces
@@ -162,8 +154,7 @@ def assert_is_traceable(figure: go.Figure, sweep: Sweep, beside: go.Figure | Non
             for key in sweep.varied:
                 is_read_off_axis = key == along and tick == row[key]
                 is_counted_along_line = key == along and is_line and label == ""
-                is_read_beside = key == along == "clients" and clients.get(tick) == row[key]
-                if not (is_read_off_axis or is_counted_along_line or is_read_beside):
+                if not (is_read_off_axis or is_counted_along_line):
                     assert named_values(text, key) == {row[key]}, (key, text)
 
 
@@ -174,8 +165,6 @@ def test_markers_can_be_traced_to_their_settings(draw: Draw) -> None:
         view = drawn_view(draw, sweep)
         for figure in figures_of(sweep.points, view):
             assert_is_traceable(figure, sweep)
-        throughput = headline.throughput(None, sweep.points, view)
-        assert_is_traceable(headline.latency(sweep.points, view), sweep, beside=throughput)
         assert sweep.runs is not None
         of_runs = latency_under_load(sweep.runs, pd.DataFrame(), view=view)
         assert_is_traceable(of_runs, sweep._replace(points=sweep.runs))

@@ -22,6 +22,9 @@ _SIDES = {
 }
 """Label positions in order of preference, each with its direction from the marker."""
 
+BELOW_FIRST = ("bottom right", "top left", "bottom left", "top right")
+"""The order of preference for a rising curve that has another percentile's line above it."""
+
 _Box = tuple[float, float, float, float]
 """The middle of a label, its width and its height, as shares of its panel."""
 
@@ -42,9 +45,15 @@ def labels_note(layout: Layout) -> str:
 
 
 def label_markers(
-    layout: Layout, curves: Sequence[Curve], traces: Sequence[Json], x_axis: Json, y_axis: Json
+    layout: Layout,
+    curves: Sequence[Curve],
+    traces: Sequence[Json],
+    x_axis: Json,
+    y_axis: Json,
+    *,
+    sides: Sequence[str] = tuple(_SIDES),
 ) -> None:
-    """Add labels to the trace of each curve of a panel.
+    """Add labels to the trace of each curve of a panel, each on the first free one of `sides`.
 
     An overlapping label is dropped if it can be inferred by counting along its line.
     """
@@ -67,11 +76,11 @@ def label_markers(
             continue
         text = _text(layout, curves[number], index)
         width = _CHARACTER_WIDTH * min(columns, 2.5) * (len(text) + 1)
-        boxes = {
-            side: (x + right * width / 2, y + above * height / 2, width, height)
-            for side, (right, above) in _SIDES.items()
-            if x + right * width >= 0 and 0 <= y + above * height <= 1
-        }
+        boxes: dict[str, _Box] = {}
+        for side in sides:
+            right, above = _SIDES[side]
+            if 0 <= x + right * width <= 1 and 0 <= y + above * height <= 1:
+                boxes[side] = (x + right * width / 2, y + above * height / 2, width, height)
         free = [side for side, box in boxes.items() if not any(_overlap(box, b) for b in taken)]
         others = [place for place in markers if place != (x, y)]
         free = [side for side in free if not any(_covers(boxes[side], each) for each in others)]

@@ -22,6 +22,7 @@ from dashboards.figures.drawing.grid import Json, Subplot, draw_grid
 from dashboards.figures.drawing.guides import legend_entry
 from dashboards.figures.drawing.hover import curve_hovers, marker_attributes
 from dashboards.figures.drawing.layout import Layout, Panel
+from dashboards.figures.drawing.marker_labels import BELOW_FIRST, label_markers, labels_note
 from dashboards.figures.drawing.measure_axes import SettingAxis, ThroughputAxis, measure_axes
 from dashboards.figures.style import theme
 from experiments.analysis import BELOW_PEAK, PROTOCOL, READING, Cell, OperatingPoint, p99_limit_ms
@@ -83,6 +84,7 @@ def measure_panels(
         layout,
         subplots,
         legend=[*drawing.legend(), *(entry for entry, _ in explained)],
+        notes=[labels_note(layout)] if drawing.has_labels else [],
         marks=[sentence for _, sentence in explained if sentence],
         panel_height=_PANEL_HEIGHTS_PIXELS.get(rows, _LOW_PANEL_HEIGHT_PIXELS),
         barmode=mode,
@@ -106,6 +108,8 @@ class _Drawing:
         self._limit_ms = limit_ms
         is_curve = isinstance(x, ThroughputAxis)
         self._rate_rps = OperatingPoint.of(layout.points).rate_rps if is_curve else 0.0
+        self.has_labels = is_curve and layout.x == "clients"
+        """Whether markers are labelled with their client counts, which neither axis shows."""
         self._layout = layout
         self._x = x
         self._measure = measure
@@ -120,11 +124,15 @@ class _Drawing:
             yield from limit_line.lines(self._layout.points, self._x.layout)
         if self._rate_rps:
             yield reading_marks.rate_line(self._rate_rps, y)
-        for curve in panel.curves:
+        main_traces = [self._main_trace(curve, y) for curve in panel.curves]
+        if self.has_labels:
+            x = self._x.layout
+            label_markers(self._layout, panel.curves, main_traces, x, y, sides=BELOW_FIRST)
+        for curve, main_trace in zip(panel.curves, main_traces, strict=True):
             names = {"legendgroup": curve.name, "showlegend": False}
             if self._x.has_groups:  # Otherwise Plotly would set each bar off its name.
                 names["offsetgroup"] = self._slot(curve)
-            for trace in self._curve_traces(curve, y):
+            for trace in self._curve_traces(curve, main_trace, y):
                 yield trace | names
         current = [curve for curve in panel.curves if not curve.is_baseline]
         if isinstance(self._x, ThroughputAxis) and self._x.has_peaks:
@@ -185,15 +193,12 @@ class _Drawing:
             yield legend_entry("median", marker=_BAR_IN_LEGEND if self._has_bars else {}), ""
             yield legend_entry(name, marker=mark), f"Short lines show the {name}, above the median."
 
-    def _curve_traces(self, curve: Curve, y: Json) -> Iterator[Json]:
+    def _main_trace(self, curve: Curve, y: Json) -> Json:
+        """Return the markers or bars of a curve's measure."""
         cells = self._cells(curve)
         hovers = curve_hovers(curve, self._measure)
-        if self._limit_ms:
-            yield from reading_marks.discs(curve, P99, self._colour(curve))
-        for column in (self._measure, *self._further.values()) if self._rate_rps else ():
-            yield from reading_marks.discs(curve, column, self._colour(curve))
         tildes = tuple(cell.estimate.tilde for cell in cells)
-        yield {
+        return {
             **self._values(curve, self._measure, y),
             **(self._bars(curve, cells) if self._has_bars else self._markers(curve, cells)),
             **marker_attributes(curve.rows, hovers),
@@ -201,6 +206,15 @@ class _Drawing:
             "error_y": theme.interval(curve.rows, self._measure),
             **({"meta": tildes} if any(tildes) else {}),  # For the figure's CSV.
         }
+
+    def _curve_traces(self, curve: Curve, main_trace: Json, y: Json) -> Iterator[Json]:
+        """Yield a curve's main trace with the marks around it, from back to front."""
+        cells = self._cells(curve)
+        if self._limit_ms:
+            yield from reading_marks.discs(curve, P99, self._colour(curve))
+        for column in (self._measure, *self._further.values()) if self._rate_rps else ():
+            yield from reading_marks.discs(curve, column, self._colour(curve))
+        yield main_trace
         for name, column in self._further.items():
             yield self._values(curve, column, y) | self._percentile(curve, name, column)
         if self._has_numbers:

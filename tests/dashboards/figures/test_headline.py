@@ -5,6 +5,7 @@ from typing import Any
 import plotly.graph_objects as go
 import pytest
 
+from dashboards.export import images
 from dashboards.figures import headline
 from dashboards.figures.drawing import crossings
 from dashboards.figures.drawing.view import View
@@ -96,6 +97,16 @@ def test_hover_labels_show_the_chosen_percentile() -> None:
     ]
     labels = [text for each in figures for trace in with_data(each) for text in trace.hovertext]
     assert {("p95" in text, "p99" in text) for text in labels} == {(True, False)}
+
+
+def test_latency_against_throughput_names_the_clients_on_screen_and_on_paper() -> None:
+    def results(clients: int, **_: object) -> dict[str, Any]:
+        return {"throughput_rps": 10.0 * clients, "latency_ms_p50": clients / 10}
+
+    figure = headline.latency(analysed(results, protocol=["raft"], clients=[10, 20, 40]).points)
+    for styled in (figure, images.for_paper(figure, images.COLUMN_CM)):
+        assert [trace.text for trace in styled.data if trace.text] == [("10", "20", "40")]
+        assert any("clients" in note.text for note in styled.layout.annotations)
 
 
 def test_the_latency_has_the_median_and_the_p99() -> None:
