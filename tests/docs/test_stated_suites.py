@@ -38,6 +38,23 @@ def test_the_settings_that_change_the_costs_of_designs(number: int, tmp_path: Pa
         assert mean_ms == pytest.approx(stated_ms[case], rel=0.03), case
 
 
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("settings", "quicker"),
+    [
+        ({"clients": 8}, "spaxos"),
+        ({"clients": 1}, "jpaxos"),
+        ({"clients": 8, "egress_mbit_s": 1000, "ingress_mbit_s": 1000}, "jpaxos"),
+    ],
+    ids=["lightest load", "fewer clients", "faster links"],
+)
+def test_only_queues_at_slow_links_hide_the_price_of_spaxos_in_intro(
+    settings: dict[str, int], quicker: str, tmp_path: Path
+) -> None:
+    runs = paxoscope.run("intro", out=tmp_path, parallel=1, backend="simulation", **settings).runs
+    assert runs.set_index("protocol")["latency_ms_mean"].idxmin() == quicker
+
+
 def test_the_requests_that_fill_a_store() -> None:
     page = unwrapped("internals/statistics.md")
     stated = re.findall(r"(\d+),000 (?:requests )?at (\d+)%", page)

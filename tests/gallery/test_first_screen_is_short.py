@@ -1,14 +1,19 @@
 """At 1440 x 900, a report and a dashboard begin with throughput, latency, a table and few words."""
 
+from pathlib import Path
+
 from playwright.sync_api import Browser, Page, ViewportSize, expect
 
+import paxoscope
 from dashboards.figures.selection.choices import further_figures
 from dashboards.report import suite_report
 from experiments.analysis.sweep import Sweep
+from experiments.suite.subjects import description_of
 from experiments.text.headline import count_words
 from paxoscope._results import Results
 from tests.dashboards.app.browsing import open_site
 from tests.support.figure_faults import figure_faults
+from tests.support.shared_browser import in_thread
 
 SCREEN: ViewportSize = {"width": 1440, "height": 900}
 PHONE: ViewportSize = {"width": 390, "height": 844}
@@ -61,3 +66,17 @@ def test_the_first_screen_is_two_figures_a_table_and_at_most_40_words(
         if further_figures(sweep, sweep.table()):  # They arrive later, and must not count.
             expect(page.locator("#further-figures .gtitle").first).to_be_attached()
         assert_first_screen(page)
+
+
+def test_intro_has_its_introduction_one_click_away(browser: Browser, tmp_path: Path) -> None:
+    folder = tmp_path / "intro"
+    short = {"backend": "simulation", "clients": [8, 30], "duration_s": 1}
+    in_thread(paxoscope.run, "intro", out=folder, parallel=1, **short)
+    _, introduction = description_of("intro")
+    with browser.new_page(viewport=SCREEN) as report, open_site(browser, tmp_path) as site:
+        report.set_content(suite_report.render_folder(folder))
+        site.page.set_viewport_size(SCREEN)
+        for page in (report, site.open("/")):
+            assert_first_screen(page)
+            page.locator(".introduction summary").click()
+            expect(page.locator(".introduction[open]")).to_contain_text(introduction)

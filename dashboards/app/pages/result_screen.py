@@ -56,7 +56,9 @@ class Screen:
     def layout(self, actions: Sequence[Any], remarks: Sequence[Any] = ()) -> Any:
         """Return the screen, with `actions` beside its title and `remarks` above its figures."""
         texts = headline_of(self._sweep, self.table)
-        parts = [head(texts, actions, self._address_of, self._about_sweeps), *remarks]
+        _, introduction = self._sweep.description
+        top = head(texts, actions, self._address_of, self._about_sweeps, introduction)
+        parts = [top, *remarks]
         if control := self._chosen.control(self._results):
             parts.append(control.layout())
         if self.table is not None:
@@ -113,12 +115,20 @@ def head(
     actions: Sequence[Any],
     address_of: Callable[[Change], str] | None = None,
     about_sweeps: str = "",
+    introduction: str = "",
 ) -> Any:
-    """Return the title with some actions beside it, and below it the tags and the answer."""
+    """Return the title with some actions beside it, and below it the tags and the answer.
+
+    The suite's `introduction` is folded behind the last tag.
+    """
     tags = [_tag(tag, address_of) for tag in texts.tags]
     if further := texts.further_conditions:
         folded: list[Any] = [html.Summary(f"+{len(further)}"), f" {', '.join(further)}"]
         tags.append(html.Details(folded, className="tag"))
+    if introduction:
+        label: Any = {"title": "About this sweep", "aria-label": "About this sweep"}
+        about: list[Any] = [html.Summary("?", **label), f" {introduction}"]
+        tags.append(html.Details(about, className="tag introduction"))
     conditions = "; ".join(filter(None, [about_sweeps, texts.conditions]))
     parts = [
         html.H1(texts.title),
