@@ -189,8 +189,12 @@ class NodeRunner(SampledRunner):
         return self.transport.queued_bytes()
 
     def gauges(self) -> dict[str, float]:
-        """Return the gauges of the node, and the bytes that wait for the network."""
-        return {**self._node.gauges(), "queued_bytes": self.queued_bytes()}
+        """Return the gauges of the node and its transport, and the bytes that wait to be sent."""
+        return {
+            **self._node.gauges(),
+            **self.transport.gauges(),
+            "queued_bytes": self.queued_bytes(),
+        }
 
     def counts(self) -> dict[str, float]:
         """Return the counts of the node, its transport, its journal and its quota."""

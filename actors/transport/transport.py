@@ -59,6 +59,7 @@ UNIX_BUFFER_BYTES = 2 << 20
 """Unlike TCP's, a Unix socket's buffer does not grow, so a large frame would take many wake-ups.
 
 Linux lowers this to net.core.wmem_max, and then doubles it, which gives TCP's usual maximum.
+Runs record the size. Loopback TCP is no cheaper than a lowered buffer, unless cores are overloaded.
 """
 
 DROP = math.inf
@@ -155,6 +156,8 @@ class Transport:
             "messages_cut", "unix_connections",
         )  # fmt: skip
         self.counted: dict[str, float] = dict.fromkeys(names, 0)
+        self.unix_buffer_bytes = math.nan
+        """The send buffer that the kernel has granted; nan until a Unix socket has connected."""
 
     # --- Calls of the node runner ---------------------------------------------------------------
 
@@ -318,6 +321,10 @@ class Transport:
         """Return how many bytes wait, for the network or on a slow link."""
         queued = sum(connection.queued_bytes for connection in self._connected.values())
         return queued + sum(link.size_bytes for link in self._delayed.values())
+
+    def gauges(self) -> dict[str, float]:
+        """Return the values that a sample stores as they are."""
+        return {"unix_buffer_bytes": self.unix_buffer_bytes}
 
     def counts(self) -> dict[str, float]:
         """Return counts since the start, which never decrease. Handshakes add no bytes.
@@ -516,6 +523,8 @@ class _Connection(asyncio.BufferedProtocol):
         self._is_unix = getattr(stream, "family", None) == socket.AF_UNIX
         if self._is_unix:
             stream.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, UNIX_BUFFER_BYTES)
+            doubled_bytes = stream.getsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF)
+            self._owner.unix_buffer_bytes = doubled_bytes // 2
         self._deadline = asyncio.get_running_loop().call_later(
             self._owner.handshake_timeout_s, self._reject, "no handshake in time"
         )

@@ -132,6 +132,7 @@ def _actor_metrics(config: RunConfig, tables: Tables) -> dict[str, float]:
         "rejected": float(counts.reindex(["handshakes_rejected", "frames_rejected"]).sum()),
         "window_full_share": _window_full_share(config, counters),
         "dissemination_full_share": _dissemination_full_share(config, samples),
+        "unix_buffer_bytes": float(samples.reindex(columns=["unix_buffer_bytes"]).min().item()),
         "disk_busy_share": _disk_busy_share(config, counters),
         "lag_ms": max(lags_ms.values(), default=math.nan),
         "cpu_cores_busiest_client_actor": _busiest_client_actor_cores(config, counters),

@@ -134,6 +134,7 @@ class Run(RunOrPoint):
     lost_quota_share: float
     cores_kept_awake: float
     speed_probe_ms: float
+    unix_buffer_bytes: float
     congested_share: float
     client_link_share: float
     disk_busy_share: float

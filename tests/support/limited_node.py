@@ -42,6 +42,9 @@ class Recorder:
     def queued_bytes(self) -> int:
         return 7
 
+    def gauges(self) -> dict[str, float]:
+        return {}
+
     def counts(self) -> dict[str, float]:
         return {"frames_dropped": 3}
 

@@ -4,10 +4,11 @@ import pandas as pd
 
 from actors.notation.formatting import listed
 from actors.runtime.package_versions import MEASURED_PACKAGES
+from actors.transport.transport import UNIX_BUFFER_BYTES
 from experiments.analysis.real_hardware import has_clients_on_hosts
 from experiments.analysis.warnings.rule import Rule
 from experiments.metrics.bottlenecks.detection import LOST_QUOTA_SHARE_MAX, REAL_SATURATED_SHARE
-from experiments.schema.bottleneck import Cause
+from experiments.schema.bottleneck import LINKS, Cause
 from experiments.schema.validity import is_on_other_hardware
 
 MIXED_HARDWARE = "other-hardware"
@@ -29,6 +30,11 @@ def _is_bound_by_shared_machine(runs: pd.DataFrame) -> "pd.Series[bool]":
 
 def _has_starved_host(runs: pd.DataFrame) -> "pd.Series[bool]":
     return runs["lost_quota_share"] > LOST_QUOTA_SHARE_MAX
+
+
+def _overflows_capped_buffer(runs: pd.DataFrame) -> "pd.Series[bool]":
+    overflows = runs["unix_buffer_bytes"] < runs["batch_bytes_mean"].clip(upper=UNIX_BUFFER_BYTES)
+    return overflows & ~runs["models_cpu"] & ~runs["limited_by"].isin(LINKS)
 
 
 ABOUT_HARDWARE = {
@@ -77,6 +83,17 @@ ABOUT_HARDWARE = {
         "the throughput is a lower bound",
         manual_fix="Close other programs or lower the quota, and rerun into a new result folder.",
         concerns=("throughput", "latency"),
+    ),
+    "small-socket-buffer": Rule(
+        condition=f"`unix_buffer_bytes` is below both {UNIX_BUFFER_BYTES >> 20} MiB and the mean "
+        "batch size. Runs with a modelled CPU or a link as their bottleneck are exempt.",
+        finds=_overflows_capped_buffer,
+        message="The kernel capped Unix socket buffers at {unix_buffer_bytes:,.0f} bytes, below "
+        "the mean batch size of {batch_bytes_mean:,.0f} bytes. That costs CPU time, and on a "
+        "cluster it slows only protocols with two processes per host, such as S-Paxos",
+        manual_fix=f"Run sudo sysctl -w net.core.wmem_max={UNIX_BUFFER_BYTES} on each machine, "
+        "and rerun into a new result folder.",
+        concerns=("throughput", "cpu"),
     ),
     "sleeping-cores": Rule(
         condition="Hosts had a soft quota, but `cores_kept_awake` is 0: the system is not Linux, "

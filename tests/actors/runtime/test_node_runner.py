@@ -113,6 +113,9 @@ class MemoryTransport:
     def queued_bytes(self) -> int:
         return 11
 
+    def gauges(self) -> dict[str, float]:
+        return {"unix_buffer_bytes": 13}
+
     def counts(self) -> dict[str, float]:
         return {"network_frames_out": float(len(self.sent))}
 
@@ -603,6 +606,7 @@ def test_a_sample_is_taken_in_every_bin(monkeypatch: pytest.MonkeyPatch) -> None
             assert number == math.floor(time_s / bin_s + 1e-3)
         assert set(column["queue"]) == {7.0}
         assert set(column["queued_bytes"]) == {11.0}
+        assert set(column["unix_buffer_bytes"]) == {13.0}
         assert column["steps"].sum() == len(rig.node.log)
 
     run(test)

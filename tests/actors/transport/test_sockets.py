@@ -3,10 +3,12 @@
 import asyncio
 import itertools
 import logging
+import math
 import socket
 import struct
 import tracemalloc
 from collections.abc import Callable
+from pathlib import Path
 
 import pytest
 from hypothesis import given, settings
@@ -98,6 +100,26 @@ def test_any_number_of_peers_on_one_machine_use_unix_sockets(
                 each.transport.dial({A: a.endpoint})
             await a.transport.wait_connected(dialling, TIMEOUT_S)
             assert a.count("unix_connections") == len(dialling)
+
+    on_loop(test)
+
+
+@pytest.mark.parametrize("asked_bytes", [50_000, 1 << 30], ids=["granted", "capped"])
+def test_a_transport_reports_the_unix_buffer_that_the_kernel_grants(
+    on_loop, monkeypatch: pytest.MonkeyPatch, asked_bytes: int
+) -> None:
+    monkeypatch.setattr("actors.transport.transport.UNIX_BUFFER_BYTES", asked_bytes)
+    limit_bytes = int(Path("/proc/sys/net/core/wmem_max").read_text())
+
+    async def test() -> None:
+        a = await Peer(A, transport="sockets").listen()
+        b, over_tcp = Peer(B, transport="sockets"), Peer(C)
+        async with closing(a, b, over_tcp):
+            await b.dial(a)
+            await over_tcp.dial(a)
+            sizes = [each.transport.gauges()["unix_buffer_bytes"] for each in (a, b, over_tcp)]
+            assert sizes[:2] == [min(asked_bytes, limit_bytes)] * 2
+            assert math.isnan(sizes[2])
 
     on_loop(test)
 

@@ -58,7 +58,7 @@ def test_every_warning_is_whole_sentences_and_names_settings_only_in_commands(na
     assert rule.manual_fix.endswith(".") or rule.fix_recipe
     for sentence in ". ".join(filter(None, [rule.message, rule.manual_fix])).split(". "):
         assert not sentence[0].islower()
-        assert "_" not in re.sub(r"\{.*?\}", "", sentence)
+        assert "_" not in re.sub(r"\{.*?\}|sysctl -w \S+", "", sentence)
 
 
 @pytest.mark.parametrize("name", RULES)
