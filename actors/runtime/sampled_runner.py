@@ -11,7 +11,7 @@ import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 
-from actors.operating_system import ResidentMemory
+from actors.operating_system import CoreWait, ResidentMemory
 from actors.protocols.types import NodeId
 from actors.runtime.host_meter import HostMeter
 from actors.runtime.metrics import BIN_S, ActorMetrics
@@ -41,6 +41,8 @@ class SampledRunner(ABC):
         """Adds the resources of the Ray node to each sample."""
         self._began_at = self._sample_due_at = self._sampled_late_s = 0.0
         self._samples = 0
+        self._core_wait = CoreWait()
+        self._waited_before_s = self._core_wait.total_s()
 
     @abstractmethod
     def start(self) -> None:
@@ -90,7 +92,7 @@ class SampledRunner(ABC):
         self._sampled_late_s += max(0.0, now - self._sample_due_at)
         self._samples += 1
         try:
-            gauges, counts = self.host_meter.sample() if self.host_meter else ({}, {})
+            gauges, counts = self._sample_resources()
             self.metrics.sample(time_s, self.gauges() | gauges, self.counts() | counts)
         except Exception as error:  # Otherwise nobody would notice that samples are missing.
             self.fail(error)
@@ -99,3 +101,9 @@ class SampledRunner(ABC):
         next_bin_s = (math.floor((time_s + TIMER_ERROR_S) / BIN_S) + 1) * BIN_S
         self._sample_due_at = self._began_at + next_bin_s
         self._clock.call_at(self._sample_due_at, self._sample)
+
+    def _sample_resources(self) -> tuple[dict[str, float], dict[str, float]]:
+        """Return the gauges and counts of the host meter, or else only the wait for a core."""
+        if self.host_meter:
+            return self.host_meter.sample()
+        return {}, {"core_wait_s": self._core_wait.total_s() - self._waited_before_s}

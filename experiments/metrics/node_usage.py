@@ -32,12 +32,13 @@ _GAUGES = (
 )  # fmt: skip
 _COUNTS = (
     "quota_cpu_s", "quota_exhausted_s", "throttled_s", "machine_busy_s", "machine_idle_s",
-    "core_wait_s", "interface_bytes_out", "interface_bytes_in", "quota_lost_s",
+    "core_wait_s", "interface_bytes_out", "interface_bytes_in", "quota_lost_s", "cpu_s",
 )  # fmt: skip
 _MEASURED = (
     "quota_share", "throttled_share", "throttled_s", "ray_cores", "machine_share", "link_share",
     "congested_share", "queued_share", "core_wait_share", "own_quota", "network_mbit_s_out",
     "network_mbit_s_in", "actor_cores", "lost_quota_share", "uplink_mbit_s", "downlink_mbit_s",
+    "lost_core_share",
 )  # fmt: skip
 _NO_NODES = pd.DataFrame(columns=["host", *_GAUGES, *_MEASURED], dtype=float)
 
@@ -71,6 +72,8 @@ def usage_by_node(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
     - `core_wait_share`: the share of the time in which the actor was ready, but had no core.
     - `uplink_mbit_s`, `downlink_mbit_s`: the stated or the surveyed rate, whichever is lower.
     - `link_share`: the utilization of these rates, in the busier direction.
+    - `lost_core_share`: the highest `core_wait_share` among a pinned host's actors, minus the CPU
+      time of the others, for which it may have waited. It is nan under a tighter quota.
     - `congested_share`: the share of the time in which data was queued or acknowledged late.
     - `queued_share`: the share of the time in which data was queued, which no slow reader causes.
     - `network_mbit_s_out`, `network_mbit_s_in`: the traffic of the interface.
@@ -83,10 +86,8 @@ def load_by_actor(config: RunConfig, counters: pd.DataFrame) -> dict[str, NodeLo
     """Return the load in the measurement window, by each actor that has measured its node."""
     nodes = _usage_by_actor(config, counters)
     cpu_share = nodes["quota_share"].fillna(nodes["machine_share"])
-    if config.cores_per_host:
-        has_own_node = (nodes["host"] >= 0) & (nodes["own_node"] > 0)
-        is_pinned = has_own_node & ~(nodes["quota_cores"] <= nodes["host_cores"])
-        cpu_share = cpu_share.mask(is_pinned, nodes["actor_cores"] / nodes["host_cores"])
+    is_pinned_on_own_node = _is_pinned(config, nodes) & (nodes["own_node"] > 0)
+    cpu_share = cpu_share.mask(is_pinned_on_own_node, nodes["actor_cores"] / nodes["host_cores"])
     loads = nodes.assign(cpu_share=cpu_share, soft_quota=nodes["soft_quota"].fillna(0.0))
     rows = loads[list(NodeLoad._fields)].to_numpy().tolist()
     return dict(zip(nodes.index, map(NodeLoad._make, rows), strict=True))
@@ -116,7 +117,7 @@ def node_columns(config: RunConfig, counters: pd.DataFrame) -> dict[str, float]:
         **_hardware_columns(config, counters),
         **{key: float(hosts[key].max()) for key in ("throttled_share", "throttled_s")},
         **{key: float(hosts[key].min()) for key in SURVEYED_LINK},
-        "lost_quota_share": float(hosts["lost_quota_share"].max()),
+        **{key: float(hosts[key].max()) for key in ("lost_quota_share", "lost_core_share")},
         "congested_share": float(hosts["congested_share"].max()),
         "ray_cores": float(next(iter(busiest_first["ray_cores"]), math.nan)),
     }
@@ -138,6 +139,12 @@ def _hardware_columns(config: RunConfig, counters: pd.DataFrame) -> dict[str, fl
     }
 
 
+def _is_pinned(config: RunConfig, nodes: pd.DataFrame) -> "pd.Series[bool]":
+    """Return whether each row is of a host that its pinned cores limit, and no tighter quota."""
+    has_tighter_quota = nodes["quota_cores"] <= nodes["host_cores"]
+    return (nodes["host"] >= 0) & ~has_tighter_quota & (config.cores_per_host > 0)
+
+
 def _usage_by_actor(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
     if "host_cores" not in counters:
         return _NO_NODES
@@ -146,7 +153,8 @@ def _usage_by_actor(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
     columns = ["actor", "host", "time_s", "send_queue_bytes", "delayed_bytes", *_GAUGES]
     samples = in_window(counters.reindex(columns=columns), *span).dropna(subset="host_cores")
     nodes = samples.groupby("actor")[["host", *_GAUGES]].min().astype(float)
-    sums = sums_in_window(counters, *span, by="actor", columns=_COUNTS).loc[nodes.index]
+    by_actor = sums_in_window(counters, *span, by="actor", columns=_COUNTS)
+    sums = by_actor.loc[nodes.index]
     actors_s = sums_in_window(counters, *span, by="host", columns=["cpu_s"])["cpu_s"]
     has_quota = nodes["quota_cores"].notna()
     throttled_share = (sums["quota_exhausted_s"] / real_s).clip(upper=1.0).where(has_quota)
@@ -160,6 +168,9 @@ def _usage_by_actor(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
     is_soft = nodes["soft_quota"] > 0
     # Linux also counts the time in which the actor waits for its cgroup's quota.
     wait_s = (sums["core_wait_s"] - sums["quota_exhausted_s"].mask(is_soft, 0.0)).clip(lower=0.0)
+    ready_s = by_actor["cpu_s"] + by_actor["core_wait_s"]
+    most_ready_s = ready_s.groupby(counters.groupby("actor")["host"].first()).max()
+    lost_s = (nodes["host"].map(most_ready_s - actors_s) - sums["quota_exhausted_s"]).clip(lower=0)
     queues = samples.dropna(subset="send_queue_bytes")
     waits = queues[["send_queue_bytes", "delayed_bytes"]] >= QUEUE_BYTES_MIN
     shares_group = nodes["quota_group"].notna() & nodes["quota_group"].duplicated(keep=False)
@@ -181,6 +192,7 @@ def _usage_by_actor(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
         uplink_mbit_s=uplink_mbit_s,
         downlink_mbit_s=downlink_mbit_s,
         link_share=np.fmax(out_mbit_s / uplink_mbit_s, in_mbit_s / downlink_mbit_s),
+        lost_core_share=(lost_s / real_s).where(_is_pinned(config, nodes)),
         congested_share=waits.any(axis=1).groupby(queues["actor"]).mean(),
         queued_share=waits["send_queue_bytes"].groupby(queues["actor"]).mean(),
         network_mbit_s_out=out_mbit_s.where(link_bytes > 0),

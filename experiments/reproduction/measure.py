@@ -47,7 +47,7 @@ _LOCAL_ACTOR_START_S = 0.25
 
 _ABOUT_THE_MACHINE = (
     "busy-machine", "starved-host", "saturated-machine", "changing-speed", "sleeping-cores",
-    "small-socket-buffer",
+    "contended-core", "small-socket-buffer",
 )  # fmt: skip
 """The warnings that the terminal shows."""
 

@@ -213,7 +213,7 @@ DIAGNOSTICS = (
     "imbalance_loss_share", "own_node", "ray_cores", "throttled_share", "throttled_s",
     "congested_share", "client_link_share", "dissemination_full_share", "disk_busy_share",
     "host_cpu_id", "lost_quota_share", "cores_kept_awake", "speed_probe_ms",
-    *SURVEYED_LINK, "link_capacity_rps", "unix_buffer_bytes",
+    *SURVEYED_LINK, "link_capacity_rps", "unix_buffer_bytes", "lost_core_share",
 )  # fmt: skip
 """Further numbers of a run, by which it is judged."""
 

@@ -132,6 +132,7 @@ class Run(RunOrPoint):
     throttled_share: float
     throttled_s: float
     lost_quota_share: float
+    lost_core_share: float
     cores_kept_awake: float
     speed_probe_ms: float
     unix_buffer_bytes: float

@@ -8,7 +8,9 @@ from actors.transport.transport import UNIX_BUFFER_BYTES
 from experiments.analysis.real_hardware import has_clients_on_hosts
 from experiments.analysis.warnings.rule import Rule
 from experiments.metrics.bottlenecks.detection import LOST_QUOTA_SHARE_MAX, REAL_SATURATED_SHARE
+from experiments.metrics.bottlenecks.evidence import CORE_WAIT_SHARE_MIN
 from experiments.schema.bottleneck import LINKS, Cause
+from experiments.schema.rows import are_external
 from experiments.schema.validity import is_on_other_hardware
 
 MIXED_HARDWARE = "other-hardware"
@@ -30,6 +32,15 @@ def _is_bound_by_shared_machine(runs: pd.DataFrame) -> "pd.Series[bool]":
 
 def _has_starved_host(runs: pd.DataFrame) -> "pd.Series[bool]":
     return runs["lost_quota_share"] > LOST_QUOTA_SHARE_MAX
+
+
+def _has_contended_core(runs: pd.DataFrame) -> "pd.Series[bool]":
+    has_own_machine = (runs["own_node"] > 0) & (runs["machines"] == runs["nodes"])
+    leaves_core_for_clients = runs["replicas"] * runs["cores_per_host"] < runs["cores"]
+    # The actor beside an external system's server waits for that server.
+    needs_core = ~(runs["models_cpu"] | are_external(runs))
+    waits = runs["lost_core_share"] >= CORE_WAIT_SHARE_MIN
+    return waits & needs_core & (has_own_machine | leaves_core_for_clients)
 
 
 def _overflows_capped_buffer(runs: pd.DataFrame) -> "pd.Series[bool]":
@@ -82,6 +93,17 @@ ABOUT_HARDWARE = {
         message="The machine could not give a host {lost_quota_share:.0%} of its soft quota, so "
         "the throughput is a lower bound",
         manual_fix="Close other programs or lower the quota, and rerun into a new result folder.",
+        concerns=("throughput", "latency"),
+    ),
+    "contended-core": Rule(
+        condition=f"`lost_core_share` is at least {CORE_WAIT_SHARE_MIN:.0%}, although each host "
+        "had its own machine, or the pinned hosts left a core for the clients. External systems "
+        "and runs with a modelled CPU are exempt.",
+        finds=_has_contended_core,
+        message="A pinned host waited at least {lost_core_share:.0%} of the time while other "
+        "processes used its core, which may have lowered throughput",
+        manual_fix="Close other programs, or start Ray under taskset on cores that they do not "
+        "use. Then rerun into a new result folder.",
         concerns=("throughput", "latency"),
     ),
     "small-socket-buffer": Rule(

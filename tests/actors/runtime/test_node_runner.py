@@ -612,6 +612,20 @@ def test_a_sample_is_taken_in_every_bin(monkeypatch: pytest.MonkeyPatch) -> None
     run(test)
 
 
+def test_an_actor_without_a_host_meter_counts_its_wait_for_a_core(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    totals_s = iter([5.0, 5.25])
+    monkeypatch.setattr("actors.operating_system.CoreWait.total_s", lambda _: next(totals_s))
+
+    async def test() -> None:
+        runner = Rig().runner
+        runner.start_measuring()
+        assert runner.metrics.latest()["core_wait_s"] == 0.25
+
+    run(test)
+
+
 def test_messages_within_a_host_and_between_hosts_are_counted_separately() -> None:
     async def test() -> None:
         accept, alive = Accept(0, 0), Alive(0, 0, 0)
