@@ -25,7 +25,9 @@ idle_timeout_minutes: 10
 available_node_types:
   head:
     node_config:
-      InstanceType: c7i.2xlarge
+      # 32 vCPUs, for a sustained 12.5 Gbit/s. The cheaper c6a.xlarge has "up to" 12.5 Gbit/s: once its
+      # network credits run out, it drops to 1.562 Gbit/s, so a link can slow down during a sweep.
+      InstanceType: &type c6a.8xlarge
       ImageId: &image ami-PUT-YOURS-HERE # See above.
       BlockDeviceMappings: &disk [{DeviceName: /dev/sda1, Ebs: {VolumeSize: 30, VolumeType: gp3}}]
     resources: {}
@@ -34,7 +36,7 @@ available_node_types:
     min_workers: 0
     max_workers: 3
     node_config:
-      InstanceType: c7i.xlarge
+      InstanceType: *type
       ImageId: *image
       BlockDeviceMappings: *disk
     resources: {}

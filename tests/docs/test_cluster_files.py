@@ -24,6 +24,8 @@ from tests.support.results.single_run import row_of, tables
 
 ROOT = Path(__file__).parents[2]
 FILES = sorted(ROOT.glob("docs/cluster/*.yaml"))
+SUSTAINED_VCPUS = {"c6a.8xlarge": 32}
+"""The vCPUs of instance types whose bandwidth AWS states without "up to"."""
 
 
 def _config(path: Path) -> dict[str, Any]:
@@ -157,11 +159,15 @@ def test_the_file_for_local_machines_has_one_for_the_clients() -> None:
     assert len(_config(ROOT / "docs/cluster/on-premises.yaml")["provider"]["worker_ips"]) == 3
 
 
+def test_no_node_on_aws_has_burstable_bandwidth() -> None:
+    types = _config(ROOT / "docs/cluster/aws.yaml")["available_node_types"].values()
+    assert {each["node_config"]["InstanceType"] for each in types} <= SUSTAINED_VCPUS.keys()
+
+
 def test_the_hosts_on_aws_scale_from_zero(monkeypatch: pytest.MonkeyPatch) -> None:
     config = _config(ROOT / "docs/cluster/aws.yaml")
-    vcpus = {"c7i.xlarge": 4, "c7i.2xlarge": 8}  # `ray up` gets them from AWS.
-    for node_type in config["available_node_types"].values():
-        node_type["resources"] = {"CPU": vcpus[node_type["node_config"]["InstanceType"]]}
+    for node_type in config["available_node_types"].values():  # `ray up` asks AWS for the vCPUs.
+        node_type["resources"] = {"CPU": SUSTAINED_VCPUS[node_type["node_config"]["InstanceType"]]}
     assert "autoscaler_v2=0" not in str(config)
     assert_scales_from_zero(config, monkeypatch)
 
