@@ -22,12 +22,13 @@ from ray.autoscaler._private.kuberay.autoscaling_config import (
 )
 
 from experiments import __version__
+from experiments.jobs.head_folder import DEFAULT_PARENT
 from experiments.suite import load_suite
 from tests.docs.pages import read
 from tests.support.cloud import assert_scales_from_zero
 
 FOLDER = Path(__file__).parents[2] / "docs" / "cluster" / "kubernetes"
-MANIFEST: dict[str, Any] = yaml.safe_load((FOLDER / "rayjob.yaml").read_text())
+MANIFEST, CLAIM = yaml.safe_load_all((FOLDER / "rayjob.yaml").read_text())
 _CLUSTER = MANIFEST["spec"]["rayClusterSpec"]
 PODS = [each["template"] for each in (_CLUSTER["headGroupSpec"], *_CLUSTER["workerGroupSpecs"])]
 SCHEMA = os.environ.get("KUBERAY_SCHEMA")
@@ -45,6 +46,8 @@ _TEMPLATE = {
         },
         "hostNetwork": bool,
         "dnsPolicy": str,
+        "securityContext": {"fsGroup": int},
+        "volumes": [{"name": str, "persistentVolumeClaim": {"claimName": str}}],
         "containers": [
             {
                 "name": str,
@@ -52,6 +55,7 @@ _TEMPLATE = {
                 "imagePullPolicy": str,
                 "env": [{"name": str, "value": str, "valueFrom": {"fieldRef": {"fieldPath": str}}}],
                 "resources": {"requests": object, "limits": object},
+                "volumeMounts": [{"name": str, "mountPath": str}],
             }
         ],
     },
@@ -124,6 +128,21 @@ def test_the_job_runs_a_built_in_suite_on_the_cluster() -> None:
     assert {config.replicas for config in load_suite(suite).points()} == {replicas}
 
 
+def test_the_results_of_the_job_and_of_later_jobs_outlive_the_head() -> None:
+    head = PODS[0]["spec"]
+    (volume,), (mount,) = head["volumes"], head["containers"][0]["volumeMounts"]
+    assert CLAIM["kind"] == "PersistentVolumeClaim"
+    assert volume["persistentVolumeClaim"]["claimName"] == CLAIM["metadata"]["name"]
+    assert mount["name"] == volume["name"]
+    assert head["securityContext"]["fsGroup"], "otherwise only root may write to a new volume"
+    home = "/home/ray"
+    written = re.findall(r"--out (\S+)", (FOLDER / "rayjob.yaml").read_text())
+    for folder in (*written, DEFAULT_PARENT.replace("~", home)):
+        assert Path(folder).is_relative_to(mount["mountPath"])
+    (fetched,) = re.findall(r"kubectl cp \$HEAD:(\S+)", read("guides/kubernetes.md"))
+    assert Path(home, fetched) == Path(written[0])
+
+
 def test_the_hosts_scale_from_zero(monkeypatch: pytest.MonkeyPatch) -> None:
     assert _CLUSTER["enableInTreeAutoscaling"]
     assert _CLUSTER["autoscalerOptions"]["version"] == "v2"
@@ -144,7 +163,7 @@ def test_the_image_has_the_tested_version_of_ray() -> None:
 def test_pods_resolve_the_head_also_on_the_network_of_their_machines() -> None:
     assert {pod["spec"]["dnsPolicy"] for pod in PODS} == {"ClusterFirstWithHostNet"}
     text = (FOLDER / "rayjob.yaml").read_text().replace("&host_network false", "&host_network true")
-    (workers,) = yaml.safe_load(text)["spec"]["rayClusterSpec"]["workerGroupSpecs"]
+    (workers,) = next(yaml.safe_load_all(text))["spec"]["rayClusterSpec"]["workerGroupSpecs"]
     assert workers["template"]["spec"]["hostNetwork"] is True
 
 

@@ -5,9 +5,9 @@ kind: RayJob
 metadata:
   name: paxoscope
 spec:
-  entrypoint: paxoscope run demo --address auto --out /home/ray/results/demo
-  # For the paper: paxoscope reproduce --quick --address auto --out /home/ray/results/reproduction
-  shutdownAfterJobFinishes: false # The results are on the head: fetch them first.
+  entrypoint: paxoscope run demo --address auto --out /home/ray/paxoscope/demo
+  # For the paper: paxoscope reproduce --quick --address auto --out /home/ray/paxoscope/reproduction
+  shutdownAfterJobFinishes: false # `kubectl cp` needs the head to fetch the results.
   rayClusterSpec:
     rayVersion: 2.61.0 # The version in the image.
     authOptions: {mode: token} # Anyone who can connect to Ray can run code on it.
@@ -30,6 +30,9 @@ spec:
                   labelSelector: {matchLabels: {app: paxoscope}}
           hostNetwork: &host_network false # With true, all pods use the network of their machines.
           dnsPolicy: ClusterFirstWithHostNet # Otherwise such pods cannot resolve the head's name.
+          securityContext: {fsGroup: 100} # The group of the image's user, who writes to the volume.
+          volumes:
+            - {name: results, persistentVolumeClaim: {claimName: paxoscope-results}}
           containers:
             - name: ray-head
               image: REGISTRY/paxoscope:1.1.0
@@ -38,7 +41,11 @@ spec:
                 # By default Ray lowers the priority of its workers, which are measured.
                 - {name: RAY_worker_niceness, value: "0"}
                 - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
-              # Equal requests and limits of whole cores: other pods get none of them.
+              volumeMounts: # `paxoscope submit` keeps its results there too.
+                - {name: results, mountPath: /home/ray/paxoscope}
+              # By default these limits are CPU quotas, and other pods run on the same cores. Equal
+              # requests and limits of whole cores are exclusive only under the kubelet's `static`
+              # CPU manager policy.
               resources:
                 requests: {cpu: "8", memory: 16Gi}
                 limits: {cpu: "8", memory: 16Gi}
@@ -64,3 +71,13 @@ spec:
                 resources:
                   requests: {cpu: "4", memory: 8Gi}
                   limits: {cpu: "4", memory: 8Gi}
+---
+# The results outlive the head and the RayJob. Without a default storage class, add storageClassName.
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: paxoscope-results
+spec:
+  accessModes: [ReadWriteOnce]
+  resources:
+    requests: {storage: 10Gi}
