@@ -11,6 +11,7 @@ import asyncio
 import secrets
 import signal
 import time
+from collections import Counter
 from collections.abc import Collection, Iterable, Mapping
 from contextlib import ExitStack
 from typing import Any
@@ -203,8 +204,17 @@ class ActorLifecycle:
 
     async def steady_cores(self) -> None:
         """Keep the cores of the hosts' nodes awake until `lift_quotas`, if hosts have a quota."""
+        if not (nodes := self._nodes_with_quotas()):
+            return
+        pools = await self.group.call_all(self.group.members, RunActor.core_pool)
+        machine_of = {self.group.members[actor].ray_node: pools[actor].machine for actor in pools}
+        nodes_on = Counter(machine_of.values())
+        sharing = {node for node, machine in machine_of.items() if nodes_on[machine] > 1}
         await asyncio.gather(
-            *(self._agents.call(node, NodeAgent.steady_cores) for node in self._nodes_with_quotas())
+            *(
+                self._agents.call(node, NodeAgent.steady_cores, shares_machine=node in sharing)
+                for node in nodes
+            )
         )
 
     async def lift_quotas(self) -> None:

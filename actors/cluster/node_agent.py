@@ -69,9 +69,9 @@ class NodeAgent:
         folder.mkdir(exist_ok=True)
         return str(folder)
 
-    async def steady_cores(self) -> None:
+    async def steady_cores(self, *, shares_machine: bool) -> None:
         """Keep the cores awake and measure their speed, until `lift_quotas` or the run's end."""
-        self._steady_cores = SteadyCores()
+        self._steady_cores = SteadyCores(shares_machine=shares_machine)
 
     async def lift_quotas(self) -> CoreConditions:
         """End the soft quotas of this node's hosts; return the conditions since `steady_cores`."""

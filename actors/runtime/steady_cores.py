@@ -49,13 +49,18 @@ class CoreConditions(NamedTuple):
 
 
 class SteadyCores:
-    """The busy loops and the speed probe of one run, until `stop`. Needs an event loop."""
+    """The busy loops and the speed probe of one run, until `stop`. Needs an event loop.
 
-    def __init__(self) -> None:
+    Linux honours a loop's low priority only within its own session or control group. So a node that
+    `shares_machine` with other Ray nodes would take their cores, unless a test bed prevents that.
+    """
+
+    def __init__(self, *, shares_machine: bool = False) -> None:
         self._running = ExitStack()
         self._loops: list[psutil.Process] = []
         cgroup = os.getenv(IDLE_CGROUP_VARIABLE)
-        if cpu_quota().cores >= len(allowed_cores()):  # The loops would use up a cgroup quota.
+        has_quota = cpu_quota().cores < len(allowed_cores())  # The loops would use it up.
+        if not has_quota and (cgroup or not shares_machine):
             with suppress(OSError):  # The result reports that the cores were not kept awake.
                 loops = idle_loops(equal_threads(), Path(cgroup) if cgroup else None)
                 self._loops = list(map(psutil.Process, self._running.enter_context(loops)))

@@ -119,11 +119,13 @@ ABOUT_HARDWARE = {
     ),
     "sleeping-cores": Rule(
         condition="Hosts had a soft quota, but `cores_kept_awake` is 0: the system is not Linux, "
-        "it is WSL2 or Docker Desktop, or busy loops would have used up a cgroup quota.",
+        "it is WSL2 or Docker Desktop, or busy loops would have used up a cgroup quota or taken "
+        "the cores of other Ray nodes on the same machine.",
         finds=lambda runs: runs["cores_kept_awake"] == 0,
         message="The cores could not be kept awake and equally fast. That slows a protocol with "
         "one busy host, so a speedup over it may be inflated",
-        manual_fix="For publication, measure on native Linux, without a container's CPU limit.",
+        manual_fix="For publication, measure on native Linux, with one Ray node per machine and "
+        "no container CPU limit.",
         concerns=("throughput",),
     ),
     "changing-speed": Rule(

@@ -34,6 +34,12 @@ from experiments.suite.run_config import RunConfig, config_of
 
 _RATE = "arrival_rate_rps"
 
+CURVE_QUOTA_CORES_MIN = 0.1
+"""A smaller soft quota gets no whole curve: small batches use it up at nearly any rate.
+
+The latency then drifts for many seconds, and says more about the quota than about the protocol.
+"""
+
 
 class EqualLoadPlan(PeakPlan):
     """Searches the peaks with closed-loop clients. Its `suite_at_peaks` adds the open loops."""
@@ -179,10 +185,14 @@ class EqualLoadPlan(PeakPlan):
         shared_rps = {half_peak_rate_rps(ends_rps, self.suite.reference_rate_rps)}
         if reference_rps:
             shared_rps = {reference_rps, half_peak_rate_rps(ends_rps)}
-        is_whole = self.suite.varies_only_protocol()
+        is_whole = self.suite.varies_only_protocol() and all(map(_has_curve, peaks_rps))
         own_rps = curve_rates_rps(ends_rps) if is_whole else [[] for _ in ends_rps]
         pairs = zip(peaks_rps, own_rps, strict=True)
         return {search: sorted({*shared_rps, *rates_rps}) for search, rates_rps in pairs}
+
+
+def _has_curve(search: Search) -> bool:
+    return not 0 < search.peak.soft_quota_cores < CURVE_QUOTA_CORES_MIN
 
 
 def _up_to_overload(search: Search, points: Iterable[RunConfig]) -> Iterator[RunConfig]:

@@ -22,7 +22,7 @@ def test_a_folder_and_its_fetched_copy_show_the_rates_of_the_last_suite(hosts, t
     extended = set(hosts.run(protocol="jpaxos", replicas=[3, 5]).runs["run_id"])
     fetch(hosts.folder, tmp_path / "home")
     assert shown_ids(hosts.folder) == shown_ids(tmp_path / "home") == extended
-    assert len(curve - extended) == 3
+    assert len(curve - extended) == 4, "three further rates, and a reference rate too high for five"
     assert curve < set(store.all_runs(hosts.folder)["run_id"])
 
     hosts.run(protocol="jpaxos")

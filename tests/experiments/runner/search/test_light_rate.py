@@ -7,6 +7,7 @@ import pytest
 
 import paxoscope
 from experiments.analysis import regressions
+from experiments.analysis.curves.light_load import is_busy
 from experiments.analysis.reference_rate import reference_order
 from experiments.metrics.run_result import RunResult
 from experiments.runner.planning.windows import unbatched_capacity_rps
@@ -47,15 +48,34 @@ def price_rate_rps(results) -> float:
     return rate_rps
 
 
-def test_real_hosts_start_at_a_tenth_of_the_peak_and_also_get_the_rate_of_1_1(hosts) -> None:
-    assert price_rate_rps(hosts.run(**TWO_SIZES)) == 2000
-    assert rates_rps(hosts) == [2000, 20_000]
+def test_real_hosts_start_at_a_rate_that_needs_no_batches_and_get_the_rate_of_1_1(hosts) -> None:
+    """Unbatched, a leader of five handles about 200 µs of messages per request."""
+    assert price_rate_rps(hosts.run(**TWO_SIZES)) == 1000
+    assert rates_rps(hosts) == [1000, 20_000]
+
+
+def test_a_quota_lowers_that_rate_in_proportion(hosts) -> None:
+    hosts.run(**TWO_SIZES, soft_quota_cores=0.1)
+    assert rates_rps(hosts)[0] == 100
+
+
+@pytest.mark.parametrize(("quota_cores", "rates"), [(0.1, 5), (0.05, 2)])
+def test_a_tiny_quota_gets_no_whole_curve(hosts, quota_cores, rates) -> None:
+    hosts.run(protocol="jpaxos", soft_quota_cores=quota_cores)
+    assert len(rates_rps(hosts)) == rates
+
+
+def test_a_saturated_quota_is_busy_however_much_of_it_is_idle_overhead() -> None:
+    cpu = {"busiest_resource": "CPU of every host", "soft_quota_cores": 0.03, "host_cores": 0.03}
+    assert is_busy(cpu | {"busiest_share": 0.7})
+    assert not is_busy(cpu | {"busiest_share": 0.5})
+    assert is_busy(cpu | {"busiest_share": 1.0, "host_cores": 0.01})
 
 
 def test_a_busy_rate_is_lowered_by_its_own_utilization_and_then_hidden(hosts) -> None:
     hosts.behave = with_cpu(lambda rate_rps: min(0.99, rate_rps / 2500))
     results = hosts.run(**TWO_SIZES)
-    assert rates_rps(hosts) == [2000, 500, 20_000]
+    assert rates_rps(hosts) == [1000, 500, 20_000]
     for each in (results, paxoscope.load(hosts.folder)):
         assert price_rate_rps(each) == 500
         assert set(each.runs["arrival_rate_rps"]) == {0, 500, 20_000}
@@ -71,8 +91,8 @@ def test_batches_hide_how_busy_a_real_event_loop_would_be() -> None:
 def test_hosts_that_stay_busy_keep_the_third_rate_with_a_mark(hosts) -> None:
     hosts.behave = with_cpu(lambda _: 0.9)
     results = hosts.run(**TWO_SIZES)
-    assert rates_rps(hosts) == [2000, 500, 100, 20_000]
-    assert price_rate_rps(results) == 100
+    assert rates_rps(hosts) == [1000, 200, 50, 20_000]
+    assert price_rate_rps(results) == 50
     assert "†" in "".join(results.table()["latency_vs_first_marks"])
 
 
@@ -95,13 +115,13 @@ def test_a_probe_below_the_reference_rate_does_not_replace_it(hosts) -> None:
 
 def test_the_rate_that_a_suite_prefers_holds_up_to_half_the_peak(hosts) -> None:
     assert price_rate_rps(hosts.run(**TWO_SIZES, reference_rate_rps=22_000)) == 22_000
-    assert price_rate_rps(hosts.run(**TWO_SIZES, reference_rate_rps=30_000)) == 2000
+    assert price_rate_rps(hosts.run(**TWO_SIZES, reference_rate_rps=30_000)) == 1000
 
 
 def test_a_measured_rate_can_become_the_reference_and_give_way_again(hosts) -> None:
     hosts.run(**TWO_SIZES)
     assert price_rate_rps(hosts.run(**TWO_SIZES, reference_rate_rps=20_000)) == 20_000
-    assert price_rate_rps(hosts.run(**TWO_SIZES)) == 2000
+    assert price_rate_rps(hosts.run(**TWO_SIZES)) == 1000
     assert not hosts.ran
 
 
@@ -123,18 +143,18 @@ def test_neither_an_interrupted_command_nor_a_lost_record_moves_the_price(hosts)
     hosts.behave = interrupt
     with pytest.raises(KeyboardInterrupt):
         hosts.run(**TWO_SIZES, arrival_rate_rps=100)
-    assert price_rate_rps(hosts.run(**TWO_SIZES)) == 2000
+    assert price_rate_rps(hosts.run(**TWO_SIZES)) == 1000
     (hosts.folder / SETTLED_FILE).unlink()
-    assert price_rate_rps(paxoscope.load(hosts.folder)) == 2000
+    assert price_rate_rps(paxoscope.load(hosts.folder)) == 1000
 
 
 def test_a_failed_run_at_the_reference_rate_moves_no_other_price(hosts) -> None:
     hosts.behave = lambda config: (
         RunResult.failed("lost")
-        if (config.replicas, config.arrival_rate_rps) == (5, 2000)
+        if (config.replicas, config.arrival_rate_rps) == (5, 1000)
         else served(config)
     )
-    assert hosts.run(**TWO_SIZES).table()["latency_at_arrival_rate_rps"][0] == 2000
+    assert hosts.run(**TWO_SIZES).table()["latency_at_arrival_rate_rps"][0] == 1000
 
 
 def test_real_hosts_get_no_rate_at_which_filling_their_store_takes_minutes(hosts) -> None:
