@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 import ray
 from ray.exceptions import GetTimeoutError, RayError
 
-from actors.cluster import link_probe, node_survey
+from actors.cluster import link_probe, node_survey, ray_nodes
 from actors.cluster.actor_group import failure_reason
 from actors.cluster.actor_pool import ActorKind
 from actors.cluster.errors import ClusterError
@@ -114,8 +114,9 @@ def _measure(ray_ports: Mapping[str, Endpoint], sweep: str) -> list[_Measured]:
     except RayError as error:
         raise ClusterError(str(getattr(error, "cause", "") or failure_reason(error))) from error
     finally:
-        for probe in probes:
-            ray.kill(probe)
+        if not ray_nodes.is_ray_gone():  # Otherwise calls would end this process.
+            for probe in probes:
+                ray.kill(probe)
     return measured
 
 

@@ -1,7 +1,7 @@
 """The measured links of Ray nodes, and what their rates show. This module does not import Ray."""
 
 from collections.abc import Iterator, Sequence
-from statistics import median
+from statistics import median_low
 from typing import Annotated
 
 import msgspec
@@ -29,19 +29,14 @@ class Link(msgspec.Struct, frozen=True):
     round_trip_ms: float
     """The median round trip to other nodes, while the links are idle."""
 
-    @property
-    def mbit_s(self) -> float:
-        """The rate of its slower direction."""
-        return min(self.up.mbit_s, self.down.mbit_s)
-
 
 def slower_links(links: Sequence[Link]) -> Iterator[tuple[Link, float]]:
     """Yield each link that is clearly slower than most others, with its share of their rate."""
     for link in links if len(links) > 1 else ():
         others = [each for each in links if each is not link]
         directions = [
-            (link.up, median(each.up.mbit_s for each in others)),
-            (link.down, median(each.down.mbit_s for each in others)),
+            (link.up, median_low(each.up.mbit_s for each in others)),
+            (link.down, median_low(each.down.mbit_s for each in others)),
         ]
         shares = [rate.mbit_s / usual for rate, usual in directions if not rate.is_lower_bound]
         if CLEARLY_SLOWER_FACTOR * (share := min(shares, default=1.0)) < 1:

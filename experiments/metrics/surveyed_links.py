@@ -16,6 +16,9 @@ from experiments.schema.measures import SURVEYED_DOWNLINK, SURVEYED_UPLINK
 from experiments.suite.definition import Survey
 from experiments.suite.run_config import RunConfig
 
+_UNLIMITED = Link("", (), has_clients=True, up=Rate(math.inf), down=Rate(math.inf), round_trip_ms=0)
+"""In place of the link of a node that a search has added for further client actors."""
+
 
 def with_surveyed_links(config: RunConfig, measured: RunResult, survey: Survey | None) -> RunResult:
     """Return a result with the rates of its nodes in its counters, and its `link_capacity_rps`.
@@ -49,11 +52,11 @@ def _without_lower_bounds(link: Link) -> Link:
 
 def _capacity_rps(config: RunConfig, placement: pd.DataFrame, limits: Mapping[str, Link]) -> float:
     """Return what the links allow with the actors where they were; nan if that is not known."""
-    if not placement["address"].isin(list(limits)).all():
+    if not placement.loc[placement["role"] == "replica", "address"].isin(list(limits)).all():
         return math.nan
     links = [
         replace(
-            limits[str(address)],
+            limits.get(str(address), _UNLIMITED),
             hosts=tuple(actors.loc[actors["role"] == "replica", "number"]),
             has_clients=bool((actors["role"] == "client_actor").any()),
         )

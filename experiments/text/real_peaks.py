@@ -18,6 +18,7 @@ from experiments.schema.bottleneck import (
 from experiments.schema.bottleneck_names import describe_bottleneck
 from experiments.schema.measures import MEDIAN, THROUGHPUT
 from experiments.schema.peak_roles import AT
+from experiments.schema.points import FOLDER
 from experiments.schema.rows import Point, cell
 from experiments.schema.suite_order import baseline_name, named_by_suite
 from experiments.text.names import Names
@@ -32,15 +33,15 @@ _ALL_LINKS = (*LINKS, Cause.CLIENT_LINK)
 def missed_bottleneck(table: ComparisonTable) -> str:
     """Say what limited the peaks, if it is not what `fills_cpu` or `fills_link` asks about."""
     asked = named_by_suite(table.points)
-    if not (asked.fills_cpu or asked.fills_link) or baseline_name(table.points):
+    if not (asked.fills_cpu or asked.fills_link):
         return ""
     wanted = [*OF_CPU * asked.fills_cpu, *_ALL_LINKS * asked.fills_link]
     peaks = [(row, row.peak.point) for row in _with_peaks(table)]
     missed = [(row, peak) for row, peak in peaks if _limit_of(peak) not in wanted]
     verdict = f"Not {'CPU' if asked.fills_cpu else 'link'}-bound"
     if not missed:
-        missed = [(row, peak) for row, peak in peaks if _is_at_odd_host(peak)]
-        verdict = "Bound by one slow host"
+        missed = [(row, peak) for row, peak in peaks if _is_at_slow_node(row)]
+        verdict = "Bound by a slow node"
     names: defaultdict[str, dict[str, None]] = defaultdict(dict)
     for row, peak in missed:
         names[describe_bottleneck(peak)][Names(table).contender(row.contender)] = None
@@ -99,7 +100,10 @@ def link_capacity_tags(table: ComparisonTable) -> Iterator[Tag]:
 
 
 def _with_peaks(table: ComparisonTable) -> list[Row]:
-    return [row for row in table.rows if row.peak.point["peak_role"] == AT]
+    """Return the rows whose peak was measured, without those of a baseline sweep."""
+    baseline = baseline_name(table.points)
+    rows = (row for row in table.rows if not baseline or row.peak.point.get(FOLDER) != baseline)
+    return [row for row in rows if row.peak.point["peak_role"] == AT]
 
 
 def _limit_of(peak: Point) -> Cause:
@@ -108,9 +112,15 @@ def _limit_of(peak: Point) -> Cause:
     return busiest_resource(peak).cause if cause is Cause.LAGGING_FOLLOWER else cause
 
 
-def _is_at_odd_host(peak: Point) -> bool:
-    """Return whether the bottleneck is a slow host that the suite has not asked for."""
-    return Bottleneck.of(peak).place is Place.SLOW_HOST and not peak["slow_hosts"]
+def _is_at_slow_node(row: Row) -> bool:
+    """Return whether a peak's bottleneck is a slow node that the suite has not asked for.
+
+    With equal links, a protocol that offloads its leader also fills the clients' link. The first
+    protocol fills it only if that link is slow.
+    """
+    peak = row.peak.point
+    is_slow_host = Bottleneck.of(peak).place is Place.SLOW_HOST and not peak["slow_hosts"]
+    return is_slow_host or (cause_of(peak) is Cause.CLIENT_LINK and row.baseline is None)
 
 
 def _link_share(peak: Point) -> float:

@@ -7,6 +7,7 @@ host counts as slow even if `slow_hosts` did not cause it.
 import pandas as pd
 from msgspec.structs import asdict
 
+from actors.cluster.links import CLEARLY_SLOWER_FACTOR
 from actors.protocols.speeds import FULL_SPEEDS, HostSpeeds, Speeds
 from experiments.metrics.bottlenecks.host_resources import capacities, has_real_hosts
 from experiments.metrics.host_usage import USAGE, usage_by_host
@@ -63,12 +64,14 @@ def utilization_by_host(run: Run, counters: pd.DataFrame) -> pd.DataFrame:
 def _measured_speeds(run: Run, counters: pd.DataFrame) -> HostSpeeds:
     """Return the speeds of real hosts relative to the fastest; 1 if nearly as fast."""
     limits = _measured_limits(run, counters)
-    limits = limits.assign(link_mbit_s=limits[["link_mbit_s", *SURVEYED_LINK]].min(axis=1))
     shares = limits / limits.max()
     shares = shares.where(BALANCE_TOLERANCE * shares < 1, 1.0)
-    return dict(
-        zip(shares.index, map(Speeds, shares["host_cores"], shares["link_mbit_s"]), strict=True)
-    )
+    # Surveyed rates are noisy, so they are compared with their median, and by a wider margin.
+    surveyed = limits[list(SURVEYED_LINK)]
+    of_median = (surveyed / surveyed.median()).min(axis=1)
+    of_median = of_median.where(CLEARLY_SLOWER_FACTOR * of_median < 1, 1.0)
+    links = shares["link_mbit_s"].clip(upper=of_median)
+    return dict(zip(shares.index, map(Speeds, shares["host_cores"], links), strict=True))
 
 
 def _measured_limits(run: Run, counters: pd.DataFrame) -> pd.DataFrame:

@@ -66,8 +66,14 @@ def survey_of(
         and all(node.with_equal_cores().cores >= hosts_per_node for node in for_hosts)
         and min(spare_cores, usable_cores(nodes) - hosts) >= 1
     )
-    measured_mbit_s = min((link.mbit_s for link in links if link.hosts), default=None)
-    link_mbit_s = measured_mbit_s or slowest_link_mbit_s(nodes) or 0.0
+    stated_mbit_s = slowest_link_mbit_s(nodes) or 0.0
+    rates_mbit_s = (
+        max(rate.mbit_s, stated_mbit_s) if rate.is_lower_bound else rate.mbit_s
+        for link in links
+        if link.hosts
+        for rate in (link.up, link.down)
+    )
+    link_mbit_s = min(rates_mbit_s, default=stated_mbit_s)
     return Survey(can_pin, max(1, math.floor(spare_cores)), link_mbit_s, links=tuple(links))
 
 

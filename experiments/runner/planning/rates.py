@@ -87,15 +87,19 @@ def _batch_delays_ms(config: RunConfig) -> dict[str, float]:
     return dict.fromkeys(keys, round_significant(1e3 * delay_s, 1))
 
 
-def on_real_hosts(config: RunConfig, peak: RunConfig, peak_rps: float) -> RunConfig:
+def on_real_hosts(
+    config: RunConfig, peak: RunConfig, peak_rps: float, *, is_reference: bool = False
+) -> RunConfig:
     """Adapt an open loop of `at_rate` to hosts whose links and speed the planner does not know.
 
     Pilots know neither, and their windows can overload such hosts at 60% of the peak. So above the
-    reference rates, it gets the peak's windows, which are known to sustain its rate.
+    reference rates, it gets the peak's windows, which are known to sustain its rate. Pilots do not
+    know a soft quota either, which only the light reference rate stays within.
     """
     duration_s = max(config.duration_s, margins.REAL_POINT_DURATION_S)
     config = Sizing(peak, peak.tuned.split()).change(config, {"duration_s": duration_s})
-    if config.arrival_rate_rps <= REFERENCE_SHARE_MAX * peak_rps:
+    is_low = config.arrival_rate_rps <= REFERENCE_SHARE_MAX * peak_rps
+    if is_low and (is_reference or not config.soft_quota_cores):
         return config
     return replace(config, planned="", **{key: getattr(peak, key) for key in WINDOWS})
 

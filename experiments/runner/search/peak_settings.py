@@ -94,6 +94,7 @@ class PeakSettings:
         fair = {}
         if method.is_fair and self._sizing.has_real_hosts:
             can_pin = method.survey is not None and method.survey.can_pin
+            can_pin &= not asked.soft_quota_cores
             fair = without_keys(fixed, fair_settings(can_pin=can_pin))
         self.asked = _with_accepted(replace(asked, tuned=" ".join([*free, *fair])), fair)
         """The user's point. Its `tuned` names the settings that the search chooses."""
@@ -219,7 +220,7 @@ class PeakSettings:
         """
         config = rates.at_rate(peak, peak_rps, rate_rps)
         if self._sizing.has_real_hosts:
-            config = rates.on_real_hosts(config, peak, peak_rps)
+            config = rates.on_real_hosts(config, peak, peak_rps, is_reference=is_brief)
         if is_brief:
             duration_s = min(config.duration_s, margins.REAL_REFERENCE_DURATION_S_MAX)
             config = self._sizing.change(config, {"duration_s": duration_s})

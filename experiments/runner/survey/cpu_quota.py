@@ -4,17 +4,20 @@ Hosts without cores of their own get a share of their machine. If their links wo
 get less. How many requests a share serves depends on the machine, so pilots measure that.
 """
 
+import logging
+import math
 from collections.abc import Callable, Sequence
 
 from msgspec.structs import replace
 
 from actors.cluster.inventory import Node
+from actors.cluster.links import Link
 from experiments.model.link_capacity import link_capacity_rps
 from experiments.runner.planning import fairness
 from experiments.runner.suite_plan import searches_of
 from experiments.storage.answers import Answers
 from experiments.suite import RunSpec, Suite
-from experiments.suite.definition import with_soft_quota
+from experiments.suite.definition import Survey, with_soft_quota
 from experiments.suite.run_config import QUOTA_CORES_MIN
 
 QUOTAS_CORES = (fairness.QUOTA_MAX, 0.3, 0.2, 0.1, 0.05, 0.03, 0.02, 0.015, QUOTA_CORES_MIN)
@@ -29,6 +32,8 @@ _PILOT_CORES = 0.05
 Pilot = Callable[[RunSpec], float]
 """Returns the throughput of a run, or nan if it fails."""
 
+_log = logging.getLogger(__name__)
+
 
 def with_quota(suite: Suite, nodes: Sequence[Node], hosts: int, pilot: Pilot) -> Suite:
     """Return a surveyed suite with a quota for its hosts, if they need one and can all have it."""
@@ -42,36 +47,52 @@ def with_quota(suite: Suite, nodes: Sequence[Node], hosts: int, pilot: Pilot) ->
     has_cgroups = any(node.has_cgroup_quota for node in nodes if node.takes_hosts)
     if not (suite.fills_cpu and nodes and points and are_allowed) or has_cgroups:
         return suite
-    cores = min(fairness.host_cores(nodes, hosts), _cores_within_links(suite, pilot))
-    return suite if cores >= 1 else _at_quota(suite, cores)
+    cores_max = min(fairness.host_cores(nodes, hosts), _cores_within_links(suite, pilot))
+    if cores_max >= 1:
+        return suite
+    cores = _step_below(cores_max)
+    actors_max = fairness.survey_of(nodes, hosts, cores).client_actors_max
+    return _at_quota(suite, replace(suite.survey, client_actors_max=actors_max), cores)
 
 
-def _at_quota(suite: Suite, cores_max: float) -> Suite:
-    assert suite.survey is not None
-    cores = next((each for each in QUOTAS_CORES if each <= cores_max), QUOTA_CORES_MIN)
-    return replace(suite, survey=replace(suite.survey, can_pin=False, soft_quota_cores=cores))
+def _step_below(cores_max: float) -> float:
+    return next((each for each in QUOTAS_CORES if each <= cores_max), QUOTA_CORES_MIN)
+
+
+def _at_quota(suite: Suite, survey: Survey, cores: float) -> Suite:
+    return replace(suite, survey=replace(survey, soft_quota_cores=cores))
 
 
 def _cores_within_links(suite: Suite, pilot: Pilot) -> float:
-    """Return up to how many cores per host the links stay below `LINK_SHARE_MAX`, at most 1.
+    """Return up to how many cores per host the links stay below `LINK_SHARE_MAX`.
 
     Throughput grows in proportion to the quota, unless the links have limited the pilot itself.
     """
     assert suite.survey is not None
-    links, cores = suite.survey.links, _PILOT_CORES
-    while links:
-        piloted = _at_quota(suite, cores)
-        assert piloted.survey is not None
-        pilot_cores = piloted.survey.soft_quota_cores
-        trials = searches_of(piloted, Answers()).ready()
-        shares = [
-            pilot(trial) / link_capacity_rps(trial.config.workload_config(), links)
-            for trial in trials
-            if trial.config.soft_quota_cores == pilot_cores
-        ]
-        if not (share := max((each for each in shares if each > 0), default=0.0)):
+    cores, cores_max = _PILOT_CORES, math.inf
+    while suite.survey.links:
+        share = _link_share(_at_quota(suite, suite.survey, cores), suite.survey.links, pilot)
+        if not share:
+            _log.warning("The pilots of the quota have failed, so the links may fill first.")
             break
-        cores = pilot_cores * LINK_SHARE_MAX / share
-        if share < (1 + LINK_SHARE_MAX) / 2 or pilot_cores == QUOTA_CORES_MIN:
-            return min(cores, 1.0)
-    return 1.0
+        cores_max = cores * LINK_SHARE_MAX / share
+        if share < (1 + LINK_SHARE_MAX) / 2 or cores == QUOTA_CORES_MIN:
+            break
+        cores = _step_below(cores_max)
+    return cores_max
+
+
+def _link_share(suite: Suite, links: Sequence[Link], pilot: Pilot) -> float:
+    """Return how full the links get under a suite's quota; 0 if no pilot shows it.
+
+    Each protocol has one pilot: the first trial of the point with the most bytes per request.
+    """
+
+    def capacity_rps(trial: RunSpec) -> float:
+        return link_capacity_rps(trial.config.workload_config(), links)
+
+    trials = searches_of(suite, Answers()).ready()
+    trials = [each for each in trials if each.config.soft_quota_cores == suite.quota_cores]
+    heaviest = {each.config.protocol: each for each in sorted(trials, key=capacity_rps)[::-1]}
+    shares = (pilot(trial) / capacity_rps(trial) for trial in heaviest.values())
+    return max((share for share in shares if share > 0), default=0.0)

@@ -58,6 +58,7 @@ def test_nodes_on_one_machine_have_no_links(addresses) -> None:
 
 def test_only_a_clearly_slower_link_is_named() -> None:
     assert not list(slower_links(links_of(100, 95, 90, 1000)))
+    assert not list(slower_links(links_of(100, 100, 100, 1000, 1000)))
     assert not list(slower_links(links_of(100, 50, 100, 100, is_lower_bound=True)))
     ((link, share),) = slower_links(links_of(100, 50, 100, 1000))
     assert (link.hosts, share) == ((1,), 0.5)

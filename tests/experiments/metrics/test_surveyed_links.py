@@ -4,7 +4,7 @@ import math
 
 import pytest
 
-from experiments.metrics.bottlenecks.unequal_hosts import capacities_by_host
+from experiments.metrics.bottlenecks.unequal_hosts import capacities_by_host, slow_resources
 from tests.support.links import links_of
 from tests.support.node_samples import measured_with, traffic
 
@@ -35,6 +35,16 @@ def test_a_surveyed_rate_overrules_a_higher_stated_one() -> None:
 def test_a_slow_node_is_named_as_the_bottleneck() -> None:
     run, _ = measured_with(traffic(1, 19), traffic(38, 19), links=links_of(80, 80, 20, 80))
     assert run["busiest_resource"] == "downlink of host 2"
+
+
+def test_one_fast_node_does_not_make_the_others_slow() -> None:
+    run, tables = measured_with(links=links_of(80, 78, 120, 80))
+    assert not slow_resources(run, tables["counters"])
+
+
+def test_a_further_node_for_clients_limits_nothing() -> None:
+    run, _ = measured_with(links=links_of(80, 80, 80, 80)[:3], **JPAXOS)
+    assert run["link_capacity_rps"] == pytest.approx(500, rel=0.01)
 
 
 def test_a_lower_bound_limits_nothing() -> None:

@@ -48,6 +48,12 @@ def test_a_slow_host_is_not_the_leader_that_a_suite_asks_about() -> None:
     assert first_facts(headline(slow, slow, fills_link=True).answer)[-1] == "host 2"
 
 
+def test_the_link_of_the_clients_may_limit_only_the_protocol_that_offloads_its_leader() -> None:
+    clients = LINK | {"limited_by": "client link"}
+    assert headline(LINK, clients, fills_link=True).answer == headline(LINK, clients).answer
+    assert first_facts(headline(clients, clients, fills_link=True).answer) == ["JPaxos", "link"]
+
+
 @pytest.mark.parametrize(("peak", "suite"), [(CPU, "fills_cpu"), (LINK, "fills_link")])
 def test_the_expected_bottleneck_adds_nothing(peak, suite) -> None:
     assert headline(peak, peak, **{suite: True}).answer == headline(peak, peak).answer

@@ -5,6 +5,7 @@ import pytest
 from experiments.runner.planning import fairness
 from experiments.suite.definition import Survey
 from tests.experiments.reproduction.real_hosts.made_up import machines
+from tests.support.links import links_of
 
 
 def cluster(host_cores: int, client_cores: int, **of_hosts: float):
@@ -42,3 +43,10 @@ def test_the_slowest_link_of_a_host_counts() -> None:
     assert fairness.slowest_link_mbit_s(nodes) is None
     nodes += machines(1, 4, link_mbit_s=1000.0) + machines(1, 4, link_mbit_s=100.0)
     assert fairness.slowest_link_mbit_s(nodes) == 100
+
+
+@pytest.mark.parametrize(("is_lower_bound", "link_mbit_s"), [(False, 200), (True, 1000)])
+def test_only_an_exact_measurement_overrules_a_stated_rate(is_lower_bound, link_mbit_s) -> None:
+    links = links_of(200, 300, 300, 10, is_lower_bound=is_lower_bound)
+    survey = fairness.survey_of(cluster(2, 2, link_mbit_s=1000.0), hosts=3, links=links)
+    assert survey.link_mbit_s == link_mbit_s

@@ -1,5 +1,6 @@
 """A reused folder shows the rates that a new one would have, and keeps the runs at former ones."""
 
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -16,16 +17,17 @@ def shown_ids(folder: Path) -> set[str]:
 
 
 def test_a_folder_and_its_fetched_copy_show_the_rates_of_the_last_suite(hosts, tmp_path) -> None:
-    curve = set(hosts.run(protocol="jpaxos").runs["run_id"])
+    run = partial(hosts.run, protocol="jpaxos", reference_rate_rps=1000)
+    curve = set(run().runs["run_id"])
     fetch(hosts.folder, tmp_path / "home")
 
-    extended = set(hosts.run(protocol="jpaxos", replicas=[3, 5]).runs["run_id"])
+    extended = set(run(replicas=[3, 5]).runs["run_id"])
     fetch(hosts.folder, tmp_path / "home")
     assert shown_ids(hosts.folder) == shown_ids(tmp_path / "home") == extended
-    assert len(curve - extended) == 4, "three further rates, and a reference rate too high for five"
+    assert len(curve - extended) == 3
     assert curve < set(store.all_runs(hosts.folder)["run_id"])
 
-    hosts.run(protocol="jpaxos")
+    run()
     assert not hosts.ran
     assert shown_ids(hosts.folder) == curve | extended, "five hosts are an earlier setting"
 

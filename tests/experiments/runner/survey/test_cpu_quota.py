@@ -1,6 +1,7 @@
 """`leader_cpu` gives its hosts a quota where their CPUs would not be the bottleneck without one."""
 
 import math
+from unittest.mock import Mock
 
 import pytest
 from msgspec.structs import replace
@@ -78,6 +79,36 @@ def test_failed_pilots_leave_the_share_of_the_machine() -> None:
 )
 def test_a_quota_is_only_a_default_of_one_suite(settings, quota_cores) -> None:
     assert quotas(machines(1, 2), **settings) == {quota_cores}
+
+
+def test_a_failed_second_pilot_keeps_what_the_first_has_shown() -> None:
+    suite, links = load_suite("leader_cpu"), links_of(10, 10, 10, 10)
+    suite = replace(suite, survey=fairness.survey_of(CLUSTER, 3, links=links))
+    rates_rps = {0.05: 14_000}
+
+    def pilot(run) -> float:
+        return rates_rps.get(run.config.soft_quota_cores, math.nan)
+
+    assert 0 < with_quota(suite, CLUSTER, 3, pilot).quota_cores < 0.05
+
+
+def test_a_large_suite_has_one_pilot_per_protocol() -> None:
+    suite = prepare_sweep("leader_cpu", None, overrides={"request_bytes": [20, 200, 50]}).suite
+    suite = replace(suite, survey=fairness.survey_of(CLUSTER, 3, links=links_of(*[1000] * 4)))
+    pilot = Mock(return_value=1000.0)
+    with_quota(suite, CLUSTER, 3, pilot)
+    assert [call.args[0].config.request_bytes for call in pilot.call_args_list] == [200, 200]
+
+
+@pytest.mark.system
+def test_a_quota_leaves_cores_to_the_clients_and_setting_it_to_0_pins_the_hosts(hosts) -> None:
+    hosts.node = machines(1, 4)[0]
+    hosts.run("leader_cpu", **ONE_RATE, repeats=1)
+    assert {(each.soft_quota_cores, each.cores_per_host) for each in hosts.ran} == {(0.5, 0)}
+    assert store.read_suite(hosts.folder)["survey"]["client_actors_max"] == 2
+    results = hosts.run("leader_cpu", **ONE_RATE, repeats=1, soft_quota_cores=0)
+    assert {(each.soft_quota_cores, each.cores_per_host) for each in hosts.ran} == {(0, 1)}
+    assert len(results.table()) == 1
 
 
 @pytest.mark.system
