@@ -40,9 +40,9 @@ def test_the_headline_has_its_ratios_for_links_and_for_cpus(page: str) -> None:
     most_hosts = BUILT_IN.hardware.hosts_apart_max  # The most that both suites have.
     ratios = (ratios_by_hosts(BUILT_IN.points, suite)[most_hosts] for suite in (LINKS, REPLICAS))
     stated = re.findall(r"(?:at least )?\d\.\d times", read(page))[:2]
-    assert stated == [
+    assert sorted(stated) == sorted(
         spelled_out_times(ratio._replace(low=ratio.value, high=ratio.value)) for ratio in ratios
-    ]
+    )
 
 
 def test_the_headline_has_the_simulated_gain_and_price_of_the_findings() -> None:

@@ -142,8 +142,11 @@ REAL_BURSTS = 12
 REAL_POINT_DURATION_S = 5.0
 """A peak or a rate on real hosts is measured for at least this long, to even out brief stalls."""
 
-REAL_REFERENCE_DURATION_S_MAX = 10.0
-"""The reference rate on real hosts is measured for at most this long. Its median needs no more."""
+REAL_REFERENCE_DURATION_S_MAX = 12.0
+"""The reference rate on real hosts is measured for at most this long.
+
+Its median needs no more, and 100 requests/s give enough samples for its p99.
+"""
 
 REAL_WARMUP_S_MIN = 1.0
 """The shortest warm-up on Ray, where processes are slow at first."""

@@ -1,5 +1,6 @@
 """Hosts with a soft quota, as real Ray actors."""
 
+import asyncio
 import subprocess
 import sys
 from pathlib import Path
@@ -9,6 +10,7 @@ import psutil
 import pytest
 
 from actors.operating_system import allowed_cores
+from actors.runtime.steady_cores import SteadyCores
 from experiments.metrics.measurement_window import sums_in_window
 from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.runner.sweep import with_bottleneck
@@ -46,6 +48,14 @@ def busy_loops() -> list[psutil.Process]:
     return [
         each for each in family if "getppid" in " ".join(each.as_dict(["cmdline"])["cmdline"] or [])
     ]
+
+
+def test_a_node_that_shares_its_machine_leaves_the_cores_to_the_other_nodes() -> None:
+    async def conditions(*, shares_machine: bool):
+        cores = SteadyCores(shares_machine=shares_machine)
+        return len(busy_loops()), cores.stop().were_awake
+
+    assert asyncio.run(conditions(shares_machine=True)) == (0, False)
 
 
 def test_both_actors_of_a_host_share_its_quota_and_reach_other_hosts_by_tcp(live) -> None:

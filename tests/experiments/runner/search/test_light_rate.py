@@ -100,7 +100,7 @@ def test_a_very_low_rate_on_real_hosts_is_brief_and_its_p99_imprecise(hosts, mon
     monkeypatch.setitem(PEAKS_RPS, "jpaxos", 400)
     results = hosts.run(**TWO_SIZES)
     assert price_rate_rps(results) == 10
-    assert {each.duration_s for each in hosts.ran if each.arrival_rate_rps == 10} == {10}
+    assert {each.duration_s for each in hosts.ran if each.arrival_rate_rps == 10} == {12}
     table = results.table()
     assert all(table["latency_ms_p99_marks"])
     assert not any(table["latency_ms_p50_marks"])
