@@ -198,6 +198,8 @@ class Search:
         trials = AFTER_LATER_TRIAL if self.trials else AFTER_FIRST_TRIAL
         if self.next.config.backend != "simulation":  # A simulated trial is also a run of `points`.
             trials += 1
+        if self.is_on_real_hosts:  # Their trials are shorter than the runs that follow.
+            trials = AFTER_LATER_TRIAL + runs * (1 / margins.REAL_TRIAL_SHARE - 1)
         return Forecast(self.next, runs, trials, may_grow=True, may_be_stored=True)
 
     def runs_after_trials(self) -> list[RunSpec]:

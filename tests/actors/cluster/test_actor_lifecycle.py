@@ -8,6 +8,7 @@ from ray.exceptions import RayError
 
 from actors.cluster.actor_lifecycle import ActorLifecycle
 from actors.cluster.actor_pool import ActorKind
+from actors.cluster.demand import Place
 from actors.cluster.errors import ClusterError
 from actors.cluster.node_agent import NodeAgents
 from actors.cluster.placement import DEFAULT_PLACEMENT
@@ -54,6 +55,7 @@ def test_an_actor_accepts_the_calls_of_all_its_peers(monkeypatch: pytest.MonkeyP
     lifecycle = ActorLifecycle(config, DEFAULT_PLACEMENT, "a run", NodeAgents())
     lifecycle.placement = Placement()
     one_of_each = [NodeId("replica", 0), NodeId("coordinator", 0), NodeId("client_actor", 0)]
+    lifecycle.places = dict.fromkeys(one_of_each, Place("n1", "127.0.0.1", 1))
 
     async def create() -> None:
         async with lifecycle.group.run_supervised():

@@ -12,8 +12,8 @@ def test_a_peer_that_refuses_does_not_count() -> None:
     with socket.create_server(("127.0.0.1", 0)) as closed:
         refusing = closed.getsockname()
     with socket.create_server(("127.0.0.1", 0)) as server:
-        assert round_trip._median_connect_s([refusing, server.getsockname()]) > 0
-    assert round_trip._median_connect_s([refusing]) == 0
+        assert round_trip.median_connect_s([refusing, server.getsockname()]) > 0
+    assert round_trip.median_connect_s([refusing]) == 0
 
 
 def test_one_node_has_no_round_trip(monkeypatch: pytest.MonkeyPatch) -> None:

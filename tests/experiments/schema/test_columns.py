@@ -15,7 +15,7 @@ from actors.runtime.soft_quota import SoftQuota
 from experiments.runner.sweep import run_all
 from experiments.schema.bottleneck import Cause
 from experiments.schema.columns import CAUSES, described_tables
-from experiments.schema.measures import MEASURES
+from experiments.schema.measures import MEASURES, SURVEYED_LINK
 from experiments.schema.tables import COUNTERS_COLUMNS, TABLES
 from experiments.storage.answers import Answers
 from experiments.storage.journal import Row
@@ -24,6 +24,8 @@ from experiments.suite.run_config import RunConfig
 from tests.support import loopback
 from tests.support.fake_backend import FakeBackend
 from tests.support.fake_ray_actors import Called
+from tests.support.links import links_of
+from tests.support.node_samples import measured_with
 
 
 def described(table: str) -> list[str]:
@@ -110,6 +112,7 @@ def test_every_column_of_the_counters_is_described(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     written = counter_columns(tmp_path) | meter_columns(monkeypatch, tmp_path)
+    written |= set(measured_with(links=links_of(80, 80, 80, 80))[1]["counters"]) & {*SURVEYED_LINK}
     documented = described("counters")
     by_type = {name for name in documented if name.endswith(".<Type>")}
     by_host = {"outstanding_at.<Host>", "answered_by.<Host>"}

@@ -249,7 +249,8 @@ FILE_ERRORS = {
     "repeat = 3": (
         "repeat: must be one of name, description, subject, measure, percentile, repeats, "
         "precision, repeats_max, peak, "
-        "loads_below_peak, load, reference_rate_rps, p99_limit_ms, fills_link, survey, revision, "
+        "loads_below_peak, load, reference_rate_rps, p99_limit_ms, fills_link, fills_cpu, "
+        "survey, revision, "
         "p99_ms_max, base, axes, cases; did you mean repeats?"
     ),
     "[base]\nrepeats = 2": "repeats: belongs at the top of the file, above [base]",
@@ -277,7 +278,8 @@ FILE_ERRORS = {
     "[case.a]\nclients = 5": (
         "case: must be one of name, description, subject, measure, percentile, repeats, precision, "
         "repeats_max, peak, "
-        "loads_below_peak, load, reference_rate_rps, p99_limit_ms, fills_link, survey, revision, "
+        "loads_below_peak, load, reference_rate_rps, p99_limit_ms, fills_link, fills_cpu, "
+        "survey, revision, "
         "p99_ms_max, base, axes, cases; did you mean cases?"
     ),
     "[base]\nprotocol = jpaxos": (

@@ -50,6 +50,13 @@ def test_a_batch_leaves_a_slow_link_within_20_ms(link_mbit_s: float, batch_bytes
     assert trial.config.batch_bytes_max == batch_bytes
 
 
+def test_hosts_whose_quota_keeps_a_slow_link_idle_keep_large_batches() -> None:
+    survey = PINNED["survey"] | {"link_mbit_s": 10, "soft_quota_cores": 0.02}
+    suite = parse({"name": "x", "load": "auto", "survey": survey, "base": {"protocol": "jpaxos"}})
+    (trial,) = EqualLoadPlan(suite, Answers()).ready()
+    assert (trial.config.batch_bytes_max, trial.config.cores_per_host) == (65_507, 0)
+
+
 @pytest.mark.parametrize(("protocol", "clients"), [("jpaxos", 2 * 4 * 15), ("spaxos", 61)])
 def test_a_link_bound_leader_has_a_second_window_of_requests_waiting(protocol, clients) -> None:
     survey = PINNED["survey"] | {"link_mbit_s": 100}
