@@ -95,7 +95,7 @@ def link_capacity_tags(table: ComparisonTable) -> Iterator[Tag]:
     )
     result = "is in the column link_capacity_rps" if table.keys else f"gives {allowed}"
     detail = f"The measured link rate, divided by the bytes per request on that link, {result}."
-    detail += " Packet headers take about 4% of a link."
+    detail += " Packet headers take up to 4% of a link."
     yield Tag(f"{span}% of link capacity", detail=detail)
 
 

@@ -31,7 +31,7 @@ def print_survey(console: Terminal, asked: Suite, surveyed: Suite) -> None:
     if survey.failure:
         console.print(_failure(asked, surveyed, survey), style="yellow")
     elif asked.lacks_request_size and survey.link_mbit_s:
-        console.print(f"To fill these links, the hosts get {_requests(surveyed)}.")
+        console.print(f"For these links, the suite uses {_requests(surveyed)}.")
     if survey.soft_quota_cores:
         console.print(
             f"Each host gets a soft quota of {survey.soft_quota_cores:g} cores, so that its CPU is "
