@@ -59,7 +59,7 @@ def survey_sentences(survey: Survey | None) -> Iterator[str]:
 def slower_link_sentence(link: Link, share: float) -> str:
     """Say whose link has only a `share` of the usual rate."""
     percent = format_rounded(100 * share, 2)
-    return f"The link of {_actors(link)} has only {percent}% of the other nodes' bandwidth."
+    return f"The link of {_actors(link)} had only {percent}% of the other nodes' bandwidth."
 
 
 def _table(links: Sequence[Link]) -> Table:

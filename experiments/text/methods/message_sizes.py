@@ -36,7 +36,8 @@ def with_message_sizes(runs: pd.DataFrame, folder: Path | None) -> pd.DataFrame:
                 index: _mean_sizes(as_run(run), counters)
                 for index, run in fastest.to_dict("index").items()
             }
-    return runs.join(pd.DataFrame.from_dict(sizes, "index", float, SIZES))
+    measured = pd.DataFrame.from_dict(sizes, "index", float, SIZES)
+    return runs.assign(**dict(measured.items()))  # `join` would lose what `suite_order` attaches.
 
 
 def _mean_sizes(run: Run, counters: pd.DataFrame) -> tuple[float, float]:

@@ -186,3 +186,9 @@ def test_a_latency_regression_against_a_baseline_of_1_1_fails(tmp_path: Path) ->
     worse = points[points["verdict"] == "worse"]
     assert list(worse["arrival_rate_rps"]) == [50]
     assert list(worse["latency_ms_p99_verdict"]) == ["worse"]
+
+
+def test_the_methods_name_the_reference_rate_and_the_limit_of_the_table(hosts) -> None:
+    methods = hosts.run(protocol="jpaxos", p99_limit_ms=77).methods()
+    assert "2,000 requests/s" in methods
+    assert "77 ms" in methods
