@@ -35,7 +35,7 @@ def _has_starved_host(runs: pd.DataFrame) -> "pd.Series[bool]":
 
 
 def _has_contended_core(runs: pd.DataFrame) -> "pd.Series[bool]":
-    has_own_machine = (runs["own_node"] > 0) & (runs["machines"] == runs["nodes"])
+    has_own_machine = (runs["own_node"] > 0) & (runs["machines"] >= runs["nodes"])
     leaves_core_for_clients = runs["replicas"] * runs["cores_per_host"] < runs["cores"]
     # The actor beside an external system's server waits for that server.
     needs_core = ~(runs["models_cpu"] | are_external(runs))

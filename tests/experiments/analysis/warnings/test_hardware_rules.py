@@ -80,6 +80,7 @@ def test_a_pinned_host_is_reported_if_it_waits_for_more_than_its_own_actors(
         (ONE_MACHINE | {"cores": 3}, False),  # The clients have no core of their own.
         (ONE_MACHINE | {"cores": 2}, False),
         ({"machines": 3.0, "cores": 2}, True),
+        ({"machines": 4.0, "cores": 2}, True),  # The clients have the fourth.
         ({"machines": 1.0, "cores": 2}, False),  # A test bed.
         ({"machines": 3.0, "system_version": "3.5"}, False),
     ],
