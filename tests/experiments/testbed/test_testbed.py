@@ -8,9 +8,11 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
+import msgspec
 import pandas as pd
 import pytest
 
+from actors.cluster.links import Link
 from actors.runtime.host_meter import host_cores
 from experiments.errors import InputError, RunFailed
 from experiments.schema.rows import runs_in
@@ -64,12 +66,12 @@ runpy.run_module("experiments", run_name="__main__")
 """`paxoscope`, with a short wait for the replacement of a lost node."""
 
 SURVEY = """
-import json
+import msgspec
 from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.suite.run_config import RunConfig
 with RayBackend("auto") as backend:
     links = backend.measure_links(RunConfig())
-print(json.dumps([(link.address, link.up.mbit_s, link.down.mbit_s) for link in links]))
+print(msgspec.json.encode(links).decode())
 """
 
 
@@ -505,8 +507,7 @@ def test_the_number_of_test_beds_is_limited(
 def test_a_survey_measures_each_direction_of_each_link(bed: Testbed) -> None:
     for host in bed.hosts:
         bed.network.limit_rate(host, 40, 40)
-    slow = bed.hosts[2]
-    bed.network.limit_rate(slow, 20, 10)
+    bed.network.limit_rate(bed.hosts[2], 20, 10)
     try:
         done = subprocess.run(
             bed.command([sys.executable, "-c", SURVEY]),
@@ -519,6 +520,7 @@ def test_a_survey_measures_each_direction_of_each_link(bed: Testbed) -> None:
     finally:
         bed.set_limits(LIMITS)
     assert done.returncode == 0, done.stderr
-    rates = {address: tuple(each) for address, *each in json.loads(done.stdout.splitlines()[-1])}
-    assert rates.pop(bed.network.address(slow)) == pytest.approx((20, 10), rel=0.1)
-    assert [*rates.values()] == [pytest.approx((40, 40), rel=0.1)] * 3
+    *of_hosts, of_clients = msgspec.json.decode(done.stdout.splitlines()[-1], type=list[Link])
+    rates = sorted((link.up.mbit_s, link.down.mbit_s) for link in of_hosts)
+    assert rates == [pytest.approx(each, rel=0.1) for each in [(20, 10), (40, 40), (40, 40)]]
+    assert of_clients.up.is_lower_bound, "the head has no limit, so it fills the links of its peers"
