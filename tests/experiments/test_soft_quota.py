@@ -87,6 +87,7 @@ def test_a_starved_follower_makes_a_saturated_leader_a_bound() -> None:
     assert (run["limited_by"], Bottleneck.of(run).bound) == ("machine", "at least")
     assert "starved-host" in rules(table(run))
     assert limited_by(run | {"follower_lag_share": 0.2}) == "machine", "it explains the lag"
+    assert "starved-host" not in rules(table(run, limited_by="offered rate")), "that is no bound"
 
 
 def test_sleeping_cores_get_a_warning() -> None:

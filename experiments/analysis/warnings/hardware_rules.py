@@ -31,7 +31,8 @@ def _is_bound_by_shared_machine(runs: pd.DataFrame) -> "pd.Series[bool]":
 
 
 def _has_starved_host(runs: pd.DataFrame) -> "pd.Series[bool]":
-    return runs["lost_quota_share"] > LOST_QUOTA_SHARE_MAX
+    is_starved = runs["lost_quota_share"] > LOST_QUOTA_SHARE_MAX
+    return is_starved & (runs["limited_by"] != Cause.OFFERED_RATE)
 
 
 def _has_contended_core(runs: pd.DataFrame) -> "pd.Series[bool]":
@@ -88,7 +89,7 @@ ABOUT_HARDWARE = {
     ),
     "starved-host": Rule(
         condition=f"Over {LOST_QUOTA_SHARE_MAX:.0%} of a host's soft quota expired while the host "
-        "waited for a core.",
+        "waited for a core, and the run did not sustain an offered rate.",
         finds=_has_starved_host,
         message="The machine could not give a host {lost_quota_share:.0%} of its soft quota, so "
         "the throughput is a lower bound",
