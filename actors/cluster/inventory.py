@@ -5,7 +5,7 @@ from collections.abc import Collection, Mapping
 from typing import NamedTuple, Self, TypeVar
 
 from actors import operating_system
-from actors.runtime.cores import cpu_quota
+from actors.runtime.cores import cpu_quota, has_cgroup_quota
 
 Key = TypeVar("Key")
 
@@ -49,7 +49,7 @@ def this_node() -> Node:
         cpu_model=operating_system.cpu_model(),
         unlike_core_ids=core_ids.difference(*operating_system.equal_cores()),
         can_pin=operating_system.is_linux(),
-        has_cgroup_quota=cpu_quota().cores < len(operating_system.allowed_cores()),
+        has_cgroup_quota=has_cgroup_quota(),
     )
 
 

@@ -38,6 +38,11 @@ def cpu_quota(process: Path | None = None) -> CpuQuota:
     return min(quotas)
 
 
+def has_cgroup_quota() -> bool:
+    """Return whether a control group keeps this process from using all of its cores."""
+    return cpu_quota().cores < len(allowed_cores())
+
+
 class QuotaUsage:
     """The usage of the control group with the smallest quota, by default of this process."""
 

@@ -25,7 +25,7 @@ from actors.operating_system import (
     idle_loops,
     pin_thread,
 )
-from actors.runtime.cores import cpu_quota
+from actors.runtime.cores import has_cgroup_quota
 from actors.runtime.machine import CpuInterval, CpuUsed, cpu_used
 
 IDLE_CGROUP_VARIABLE = "PAXOSCOPE_IDLE_CGROUP"
@@ -59,8 +59,7 @@ class SteadyCores:
         self._running = ExitStack()
         self._loops: list[psutil.Process] = []
         cgroup = os.getenv(IDLE_CGROUP_VARIABLE)
-        has_quota = cpu_quota().cores < len(allowed_cores())  # The loops would use it up.
-        if not has_quota and (cgroup or not shares_machine):
+        if not has_cgroup_quota() and (cgroup or not shares_machine):  # Loops would use up a quota.
             with suppress(OSError):  # The result reports that the cores were not kept awake.
                 loops = idle_loops(equal_threads(), Path(cgroup) if cgroup else None)
                 self._loops = list(map(psutil.Process, self._running.enter_context(loops)))
