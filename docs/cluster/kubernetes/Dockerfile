@@ -1,5 +1,5 @@
 # Paxoscope in Ray's own image. In the checkout:
-#   docker build -t REGISTRY/paxoscope:1.1.0 -f docs/cluster/kubernetes/Dockerfile .
+#   docker build -t REGISTRY/paxoscope:1.2.0 -f docs/cluster/kubernetes/Dockerfile .
 # Ray has the version of constraints.txt.
 FROM rayproject/ray:2.61.0-py311
 
