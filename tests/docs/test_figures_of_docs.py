@@ -57,7 +57,7 @@ def test_the_speedup_from_relays_without_batching(tmp_path: Path) -> None:
 
 
 def test_the_speedup_if_any_replica_answers_reads(tmp_path: Path) -> None:
-    (gain,) = re.findall(r"JPaxos reaches ([\d.]+) times the peak throughput if", FINDINGS_TEXT)
+    (gain,) = re.findall(r"JPaxos reaches ([\d.]+) times its former peak throughput", FINDINGS_TEXT)
     found = peaks("reads", tmp_path, "reads_from", reads_from=["log", "any_replica"], repeats=1)
     rates = found["throughput_rps"]
     assert rates["any_replica"] / rates["log"] == pytest.approx(float(gain), abs=0.1)
