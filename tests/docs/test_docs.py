@@ -161,8 +161,9 @@ def _choices(supported: Sequence[str], kind: object) -> str:
 def _documented_messages() -> list[tuple[str, str, int, int]]:
     """Return protocol, `accept_to`, n and count for each cell in the table of messages."""
     return [
-        (row[0], row[1], n, int(count))
+        (protocol, row[1], n, int(count))
         for row in rows(section(MESSAGE_COUNTS_PAGE, "Messages on the network"))
+        for protocol in row[0].split(", ")
         for n, count in zip((3, 5, 7, 9), row[3:], strict=True)
     ]
 
