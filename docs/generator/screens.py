@@ -29,7 +29,7 @@ class Screen(NamedTuple):
 
 
 SCREENS = {
-    "gain-and-price.png": Screen("?folder=gain_and_price", ".scatterlayer .point", 770),
+    "gain-and-price.png": Screen("?folder=gain_and_price", ".scatterlayer .point", 800),
     "dashboard.png": Screen("?folder=intro", ".scatterlayer .point", 900),
     "form.png": Screen("start", "#form-time:has-text('About')", 900),
     "design.png": Screen("design", ".scatterlayer .trace", 716),
