@@ -62,6 +62,8 @@ def draw_first(results: ResultIndex, table: ComparisonTable, choices: Choices) -
 def card(figures: Sequence[Drawn], choices: Choices, ratio_map: RatioMap | None) -> Any:
     """Return the card with the figures side by side, and their controls."""
     cell = choices.selected_cell(ratio_map) if ratio_map else {}
+    # A resized window stretches both to their row's height, and a redraw must not undo that.
+    heights = [each.figure.layout.height for each in figures if isinstance(each.figure, go.Figure)]
     halves = []
     for each in figures:
         tools = [percentile_switch(choices)] if each.place.has_percentiles else []
@@ -76,7 +78,8 @@ def card(figures: Sequence[Drawn], choices: Choices, ratio_map: RatioMap | None)
                 style = {"--width-min": f"{facts_of(each.figure)['width_min_px']}px"}
                 parts.append(html.Div(graph, className="ratio-map", style=style))
             else:
-                parts += bare_graph(each.name, each.figure, each.code)
+                level = go.Figure(each.figure).update_layout(height=max(heights))
+                parts += bare_graph(each.name, level, each.code)
         halves.append(html.Div(parts))
     if ratio_map:
         halves.append(_cell_selector(ratio_map, cell))
