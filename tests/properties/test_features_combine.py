@@ -174,7 +174,7 @@ def assert_outputs_agree(results: paxoscope.Results) -> None:
     sweep = Sweep(results.runs, results.folder)
     answer = headline_of(sweep, sweep.table()).answer
     assert answer in terminal
-    assert answer in report
+    assert answer in report.replace("\N{WORD JOINER}", "")  # It keeps an interval on one line.
     for rate_rps in results.table()["throughput_rps"]:
         near = pytest.approx(rate_rps, rel=1e-3)
         assert near in [row["throughput_rps"] for row in rows]

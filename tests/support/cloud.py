@@ -68,6 +68,7 @@ class Cloud:
         monkeypatch.setattr(NodeLocks, "rivals", self._rivals)
         monkeypatch.setattr(NodeLocks, "try_take", lambda _, names: not self._rivals(names))
         monkeypatch.setattr(ray_nodes, "answering_nodes", self.nodes)
+        monkeypatch.setattr(ray_nodes, "ports", self._ports)
         monkeypatch.setattr(ray_nodes, "is_ray_there", lambda: True)
         monkeypatch.setattr(ray_nodes, "worker_count", lambda: len(self.nodes()))
         monkeypatch.setattr(cluster_status, "free_cpus", self._free_cpus)
@@ -95,6 +96,10 @@ class Cloud:
 
     def held(self) -> set[str]:
         return {group.selectors[0]["ray.io/node-id"] for group in self.placement_groups}
+
+    def _ports(self, _selectors: object) -> dict[str, tuple[str, int]]:
+        """Put all nodes on loopback, so that a survey has no link to measure."""
+        return dict.fromkeys(self.nodes(), ("127.0.0.1", 0))
 
     def _rivals(self, names: Collection[str]) -> dict[str, str]:
         locks = self.rivals.items()
