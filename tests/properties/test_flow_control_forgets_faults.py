@@ -81,6 +81,16 @@ def lag_bound(system: WatchedSystem) -> int:
     return config.execution_backlog_max // 2 + 3 * config.window * sources
 
 
+def uncounted_batches(system: WatchedSystem) -> int:
+    """Return by how much Mencius may exceed the bound after a revocation.
+
+    An owner assumes one window of unexecuted batches per owner. But a decided batch frees its
+    window, even while it waits for an earlier instance. So only the clients limit their number.
+    """
+    config = system.config
+    return config.clients - config.window * config.replicas if config.protocol == "mencius" else 0
+
+
 def follower(draw: Draw, system: WatchedSystem) -> int:
     return draw.choice(sorted(system.replicas.keys() - {system.leader}))
 
@@ -94,7 +104,7 @@ def test_the_lag_bound_holds_once_a_follower_has_caught_up(draw: Draw) -> None:
     limit(system, follower(draw, system))
     assert system.watch(6).lag_batches <= lag_bound(system)
     system.suspect(follower(draw, system))
-    assert system.watch(4).lag_batches <= lag_bound(system)
+    assert system.watch(4).lag_batches <= lag_bound(system) + uncounted_batches(system)
     assert system.verdict() == "ok"
 
 
