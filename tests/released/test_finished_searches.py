@@ -36,6 +36,7 @@ def copy_of(name: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> FakeR
         REAL_HOSTS,
         "results-3c4e4c06",
         "results-842ce57e",
+        "results-cb668d37",
     ],
 )
 def test_another_planner_runs_nothing_and_shows_the_same_table(name, monkeypatch, tmp_path) -> None:

@@ -1,8 +1,9 @@
 """What users wrote against a release, and stored with it, keeps working.
 
 The releases are 25bb1a1, 68e0449e, f0a051a2, aecb5053, 4be58d1c, 72beb8ad, 26fc354e, 1f90a603,
-f4669713 and 842ce57e. `program` holds their users' programs and `check.sh`, which runs these on the
-results beside it. `modules.txt` lists the modules of the second to the fourth, and of 1f90a603.
+f4669713, 842ce57e and cb668d37. `program` holds their users' programs and `check.sh`, which runs
+these on the results beside it. `modules.txt` lists the modules of the second to the fourth, and of
+1f90a603.
 """
 
 import inspect
@@ -101,6 +102,7 @@ def test_a_module_that_never_existed_is_not_found_under_an_old_package() -> None
         ("rates", "f4669713"),
         ("latency_target", "3c4e4c06"),
         ("limits", "842ce57e"),
+        ("operating_points", "cb668d37"),
     ],
 )
 @pytest.mark.sampled(every=7, first=2)
