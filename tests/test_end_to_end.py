@@ -10,6 +10,7 @@ from pathlib import Path
 import requests
 
 from actors.notation.formatting import format_three_digits
+from dashboards.app import token_file
 from experiments.storage import store
 from tests.support import command
 from tests.support.pages import dashboard_server
@@ -34,6 +35,7 @@ def results_page(address: str) -> str:
     """Request the first page as Dash's script does in a browser."""
     with requests.Session() as session:
         session.trust_env = False  # No proxy can reach loopback.
+        session.headers["Authorization"] = f"Bearer {token_file.read_or_create()}"
         callbacks = session.get(f"{address}_dash-dependencies").json()
         (callback,) = (each for each in callbacks if ".page.children" in each["output"])
         outputs = [each.split(".") for each in callback["output"].strip(".").split("...")]

@@ -1,13 +1,14 @@
 """Adapts the HTML page that Dash serves at every address, and the large scripts that it loads.
 
-`customize_index_html` gives the widgets, which come from the library Mantine, the colours of our
-figures. `connect` replaces two of Dash's scripts, Plotly and a polyfill, with faster versions.
+The page gives the widgets, which come from the library Mantine, the colours of our figures. Two of
+Dash's scripts, Plotly and a polyfill, are replaced with faster versions.
 """
 
 import re
 from collections.abc import Callable, Iterable
 from functools import partial
 from pathlib import Path
+from typing import Any
 
 import dash
 from dash import Dash, _dash_renderer
@@ -39,7 +40,24 @@ FIRST_SCRIPT = "".join(
 """The script that runs before the page loads anything else."""
 
 
-def customize_index_html(index: str, prefix: str, pages: Iterable[str]) -> str:
+def create_app(prefix: str, pages: Iterable[str], **options: Any) -> Dash:
+    """Return a Dash application with our HTML page and no layout. `options` are passed to Dash."""
+    app = Dash(
+        "paxoscope",
+        update_title="",  # The title stays the same during callbacks.
+        assets_folder=str(Path(__file__).parent / "assets"),
+        routes_pathname_prefix="/",
+        requests_pathname_prefix=f"{prefix}/",
+        serve_locally=True,
+        suppress_callback_exceptions=True,  # Callbacks name components that a page adds later.
+        **options,
+    )
+    app.index_string = _customize_index_html(app.index_string, prefix, pages)
+    _replace_scripts(app)
+    return app
+
+
+def _customize_index_html(index: str, prefix: str, pages: Iterable[str]) -> str:
     """Return Dash's HTML page with our colours, `FIRST_SCRIPT`, and a hint to preload Plotly.
 
     With the hint, the browser loads Plotly while the server computes the first page, not after.
@@ -76,7 +94,7 @@ def _scheme_css(name: str) -> str:
     return f':root:root[data-mantine-color-scheme="{name}"]{{{look.colours(name)}{variables}}}'
 
 
-def connect(app: Dash) -> None:
+def _replace_scripts(app: Dash) -> None:
     """Choose the version of React, and serve shortened versions of two scripts."""
     # By default Dash serves an older React than the components need, and every page stays empty.
     _dash_renderer._set_react_version(max(_dash_renderer._available_react_versions, key=Version))

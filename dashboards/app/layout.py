@@ -45,31 +45,36 @@ def layout(root: Path, prefix: str) -> Any:
     page = html.Div(hidden_graph, id="page")
     kept = html.Div(id="kept")  # See `following.kept`.
     templates = {name: template.to_plotly_json() for name, template in theme.TEMPLATES.items()}
-    return dmc.MantineProvider(
-        [
-            dcc.Location(id="address", refresh="callback-nav"),
-            dcc.Store(id="title"),
-            dcc.Store(id="scheme"),
-            # `activity.js` sets and clicks these to lay out the page again.
-            dcc.Store(id="redraw-query"),
-            html.Button(id="redraw", hidden=True),
-            dcc.Store(id="pending-requests", data={}),  # See `following.one_at_a_time`.
-            dcc.Store(id="kept-key", data=""),
-            dcc.Store(id="templates", data=templates),
-            html.A("Skip to the content", href="#content", className="skip"),
-            export.shared_components(),
-            dmc.AppShell(
-                [
-                    dmc.AppShellHeader(_header(root, prefix)),
-                    dmc.AppShellMain([activity_bar, page, kept], id="content", tabIndex=-1),
-                ],
-                header={"height": {"base": 56, "xs": 46}},
-                padding={"base": 12, "sm": 20},
-            ),
-        ],
-        theme=_MANTINE_THEME,
-        defaultColorScheme="auto",
-    )
+    nav_label: Any = {"aria-label": "Pages"}
+    menu = [
+        dmc.Anchor(
+            "Paxoscope",
+            href=f"{prefix}/",
+            underline="never",
+            c="var(--ink)",
+            fw=700,
+            visibleFrom="xs",
+        ),
+        html.Nav(dmc.Group(id="links"), **nav_label),
+        note(f"folder: {root}", truncate="start", maw="25%", fz=13, visibleFrom="md"),
+    ]
+    shared = [
+        dcc.Store(id="title"),
+        dcc.Store(id="scheme"),
+        # `activity.js` sets and clicks these to lay out the page again.
+        dcc.Store(id="redraw-query"),
+        html.Button(id="redraw", hidden=True),
+        dcc.Store(id="pending-requests", data={}),  # See `following.one_at_a_time`.
+        dcc.Store(id="kept-key", data=""),
+        dcc.Store(id="templates", data=templates),
+        export.shared_components(),
+    ]
+    return _frame(menu, [activity_bar, page, kept], shared)
+
+
+def single_page_layout() -> Any:
+    """Return a frame without navigation or activity bar. A callback fills its component `page`."""
+    return _frame([dmc.Text("Paxoscope", fw=700, mr="auto")], [html.Div(id="page")], [])
 
 
 def links(pages: Iterable[tuple[str, str]], current: str | None) -> list[Any]:
@@ -101,29 +106,27 @@ def connect(app: Dash) -> None:
     )
 
 
-def _header(root: Path, prefix: str) -> Any:
-    label: Any = {"aria-label": "Pages"}
-    return dmc.Group(
+def _frame(menu: list[Any], content: list[Any], shared: list[Any]) -> Any:
+    scheme_toggle = dmc.ColorSchemeToggle(
+        lightIcon="\N{BLACK SUN WITH RAYS}",
+        darkIcon="\N{LAST QUARTER MOON}",
+        variant="subtle",
+        color="gray",
+        c="dimmed",
+        **{"aria-label": "Light or dark"},
+    )
+    header = dmc.Group([*menu, scheme_toggle], id="menu", wrap="nowrap")
+    return dmc.MantineProvider(
         [
-            dmc.Anchor(
-                "Paxoscope",
-                href=f"{prefix}/",
-                underline="never",
-                c="var(--ink)",
-                fw=700,
-                visibleFrom="xs",
-            ),
-            html.Nav(dmc.Group(id="links"), **label),
-            note(f"folder: {root}", truncate="start", maw="25%", fz=13, visibleFrom="md"),
-            dmc.ColorSchemeToggle(
-                lightIcon="\N{BLACK SUN WITH RAYS}",
-                darkIcon="\N{LAST QUARTER MOON}",
-                variant="subtle",
-                color="gray",
-                c="dimmed",
-                **{"aria-label": "Light or dark"},
+            dcc.Location(id="address", refresh="callback-nav"),
+            html.A("Skip to the content", href="#content", className="skip"),
+            *shared,
+            dmc.AppShell(
+                [dmc.AppShellHeader(header), dmc.AppShellMain(content, id="content", tabIndex=-1)],
+                header={"height": {"base": 56, "xs": 46}},
+                padding={"base": 12, "sm": 20},
             ),
         ],
-        id="menu",
-        wrap="nowrap",
+        theme=_MANTINE_THEME,
+        defaultColorScheme="auto",
     )

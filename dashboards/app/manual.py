@@ -41,7 +41,6 @@ PATTERNS = (
 _MIME_TYPES = {".png": "image/png", ".js": "text/javascript"}
 
 _STYLE = """
-:root { color-scheme: light dark; }
 body { overflow-wrap: break-word; }
 nav { display: flex; gap: 26px; padding: 12px max(12px, 50% - 440px); background: var(--card);
   border-bottom: 1px solid var(--line); }
@@ -117,8 +116,7 @@ def render(path: Path, head: str = "") -> str:
     for token in tokens:
         _disable_missing_links(token.children or [], path.parent)
     title = escape(headings[0] if headings else "Manual")
-    dark = f"@media (prefers-color-scheme:dark){{:root{{{look.colours('dark')}}}}}"
-    style = look.style_sheet() + dark + _STYLE
+    style = look.system_style_sheet() + _STYLE
     root = address("/")
     contents = address(f"{PATH}docs/contents.md")
     return (

@@ -18,6 +18,9 @@ from experiments.errors import ArgumentError
 _KEY = "paxoscope.prefix"
 """The key of the prefix in the WSGI environment of a request."""
 
+_LACKS_SLASH = "paxoscope.lacks_slash"
+"""The key that says whether the request's path is the prefix alone, without a final slash."""
+
 
 def address(path: str) -> str:
     """Return the address at which the browser of the current request finds a path."""
@@ -34,6 +37,16 @@ def path_of(pathname: str) -> str:
     return "/" + _without(unquote(_current()), unquote(pathname)).strip("/")
 
 
+def cookie_path() -> str | None:
+    """Return the path that hides a cookie from other servers behind the same proxy.
+
+    None lets the browser use the folder of its address. For a page of the dashboard, that is the
+    proxy's real path, even if the prefix is wrong or missing.
+    """
+    is_in_root = request.path.count("/") == 1 and not request.environ[_LACKS_SLASH]
+    return None if is_in_root else _current() or "/"
+
+
 def mount(server: Flask, prefix: str) -> None:
     """Answer requests below a prefix, too. Call this after the last route.
 
@@ -48,6 +61,7 @@ def mount(server: Flask, prefix: str) -> None:
 
     def respond_below_prefix(environment: WSGIEnvironment, start: StartResponse) -> Iterable[bytes]:
         environment[_KEY] = prefix
+        environment[_LACKS_SLASH] = bool(prefix) and environment["PATH_INFO"] == in_wsgi
         environment["PATH_INFO"] = _without(in_wsgi, environment["PATH_INFO"])
         return respond(environment, start)
 
@@ -74,5 +88,7 @@ def _redirect_relatively(response: Response) -> Response:
     if response.location:
         target = urlsplit(response.location)._replace(scheme="", netloc="").geturl()
         to_root = "../" * (request.path.count("/") - 1) or "./"
+        if request.environ[_LACKS_SLASH]:
+            to_root = f"./{_current().rpartition('/')[2]}/"
         response.location = to_root + target.removeprefix("/")
     return response

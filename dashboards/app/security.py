@@ -94,7 +94,7 @@ def _policy(inline_scripts: Sequence[str]) -> str:
         "font-src": ["'self'"],
         "connect-src": ["'self'"],
         "base-uri": ["'none'"],
-        "form-action": ["'none'"],
+        "form-action": ["'self'"],  # The token page has a form.
         "frame-ancestors": ["'none'"],
     }
     return "; ".join(" ".join([directive, *sources]) for directive, sources in allowed.items())

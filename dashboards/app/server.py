@@ -1,25 +1,18 @@
-"""Creates the dashboard, a Dash application, and serves it with the WSGI server waitress.
+"""Creates the dashboard, a Dash application, and serves it to its user.
 
 `create` assembles the application. Each page has a function that lays it out, listed in `PAGES`,
 and most have a `connect` that registers their callbacks. All read the result folders through one
-`ResultIndex`. `serve` opens the socket, and answers requests until a signal arrives.
+`ResultIndex`. `serve` makes every request require the token, and answers until a signal arrives.
 """
 
-import errno
 import logging
-import os
-import signal
-import socket
 import sys
 from collections.abc import Callable
 from pathlib import Path
 from threading import Thread
-from types import FrameType
 from typing import Any, NamedTuple, NoReturn
 
-import waitress  # type: ignore[import-untyped] # It publishes no type information.
 from dash import Dash, Input, Output, State, ctx
-from flask import Flask
 
 from dashboards.app import (
     activity,
@@ -29,12 +22,15 @@ from dashboards.app import (
     form_links,
     index_page,
     layout,
+    login,
     manual,
     old_links,
     prefix,
     reports,
     security,
     sweep_routes,
+    token_file,
+    wsgi_server,
 )
 from dashboards.app.access import Access
 from dashboards.app.components import error_alert, skipped_links
@@ -54,7 +50,7 @@ from dashboards.app.pages import results as results_page
 from dashboards.app.pages.runs import page as runs
 from dashboards.app.result_index import ResultIndex
 from dashboards.report import plotly_script
-from experiments.errors import InputError, Terminated
+from experiments.errors import InputError
 
 
 class Page(NamedTuple):
@@ -78,7 +74,7 @@ PAGES = {
         "S-Paxos paper", so_far.paper_layout, follows=Change.SCORECARDS, lists_folders=True
     ),
     design.PATH: Page("Design", design.layout),
-    "/playground": Page("Playground", playground.layout),
+    playground.PATH: Page("Playground", lambda _results, query: playground.layout(query)),
 }
 """All pages by address, in the order of the menu."""
 
@@ -89,20 +85,6 @@ _log = logging.getLogger(__name__)
 _READ_AHEAD_WAIT_S = 5.0
 """How long Ctrl-C waits for the thread of `read_ahead`. Waitress waits as long for requests."""
 
-_THREADS = 8
-"""Requests that are processed at the same time. A browser sends up to six."""
-
-_LIMITS = {
-    # The largest request holds a figure to export. Reading it takes up to 30 times its size.
-    "max_request_body_size": 8 << 20,
-    # Less than the usual limit of open files. More connections wait until another one is closed.
-    # Idle connections are closed after `channel_timeout` seconds.
-    "connection_limit": 500,
-    "channel_timeout": 20,
-    "cleanup_interval": 5,
-}
-"""Settings of waitress that limit the resources used by requests."""
-
 
 def create(results: ResultIndex, access: Access = _DIRECT) -> Dash:
     """Return the application for some result folders.
@@ -110,26 +92,18 @@ def create(results: ResultIndex, access: Access = _DIRECT) -> Dash:
     Pages can start suites only if the `access` is private. They load nothing from other servers.
     """
     results.background.accepts_suites = access.is_private
-    app = Dash(
-        "paxoscope",
-        title="Paxoscope",
-        update_title="",  # The title stays the same during callbacks.
-        assets_folder=str(Path(__file__).parent / "assets"),
-        external_stylesheets=[access.prefix + sheet for sheet in playground.STYLE_SHEETS],
-        routes_pathname_prefix="/",
-        requests_pathname_prefix=f"{access.prefix}/",
-        serve_locally=True,
-        suppress_callback_exceptions=True,  # Callbacks name components of other pages.
+    sheets = [access.prefix + sheet for sheet in playground.STYLE_SHEETS]
+    app = index_page.create_app(
+        access.prefix, PAGES, title="Paxoscope", external_stylesheets=sheets
     )
-    app.index_string = index_page.customize_index_html(app.index_string, access.prefix, PAGES)
     app.layout = layout.layout(results.root, access.prefix)
     _route(app, results)
-    index_page.connect(app)
     layout.connect(app)
     following.connect(app)
     export.connect(app)
     manual.connect(app)
-    for page in (results_page, design, playground, runs, current_run, paper, reports, start):
+    playground.connect(app)
+    for page in (results_page, design, runs, current_run, paper, reports, start):
         page.connect(app, results)
     if results.cluster:
         cluster_jobs.connect(app, results)
@@ -204,46 +178,50 @@ def serve(
     root: Path,
     access: Access,
     port: int,
-    page: str = "",
     *,
     follows_links: bool = False,
     cluster_address: str | None = None,
 ) -> NoReturn:
-    """Serve the application until a signal arrives, then raise KeyboardInterrupt.
+    """Serve the dashboard to its user until a signal arrives, then raise KeyboardInterrupt.
 
-    Print the address of `page`. Without a `page`, also resume the background command that was
-    running when the previous server ended. Port 0 selects a free port. Raise InputError if the
-    server cannot listen at the address. With a `cluster_address`, sweeps can run there as jobs.
+    Print the address, and resume the background command that was running when the previous server
+    ended. Port 0 selects a free port. With a `cluster_address`, sweeps can run there as jobs. Raise
+    InputError if the server cannot listen at the address, or cannot keep a token.
     """
-    interrupts = _raise_on_signals()
-    host = access.host
-    with _listen(host, port) as listening:
+    interrupts = wsgi_server.raise_on_signals()
+    with wsgi_server.listen(access.host, port) as listening:
+        token = token_file.read_or_create()
         results = ResultIndex(root, follows_links=follows_links)
         if cluster_address:
             results.connect_cluster(cluster_address)
         app = create(results, access)
+        login.require(app.server, token)
         read_ahead_thread = read_ahead(results)
-        if not access.is_private:
-            entrance = host if access.is_public else "the proxy"
+        if access.is_public:
             print(
-                f"paxoscope: whoever can reach {entrance} can read all these results, "
-                "and start simulations: there is no password",
+                f"paxoscope: connections to {access.host} are not encrypted, so the network can "
+                "read your token and results; prefer ssh -L",
                 file=sys.stderr,
             )
-        host_in_url = f"[{host}]" if ":" in host else host  # IPv6 addresses need brackets.
-        bound_port = listening.getsockname()[1]
-        print(f"dashboard: http://{host_in_url}:{bound_port}{access.prefix}/{page}", flush=True)
+        _print_address(f"{wsgi_server.origin(access.host, listening)}{access.prefix}/", token)
         if cluster_address:
             print(f"cluster: {cluster_address}", flush=True)
-        if not page:
-            Thread(target=_resume, args=(results,), daemon=True).start()
+        Thread(target=_resume, args=(results,), daemon=True).start()
         try:
-            serve_requests(app.server, listening)
+            wsgi_server.serve_requests(app.server, listening)
         finally:
             results.close()
     # If Python ends while a thread is in the C++ of pyarrow, the process may abort.
     read_ahead_thread.join(_READ_AHEAD_WAIT_S)
     raise interrupts[-1]
+
+
+def _print_address(address: str, token: str) -> None:
+    """Print the token only to a terminal. Any other output may end up in a log."""
+    if sys.stdout.isatty():
+        print(f"dashboard: {address}?{login.PARAMETER}={token}", flush=True)
+    else:
+        print(f"dashboard: {address}\ntoken file: {token_file.path()}", flush=True)
 
 
 def _resume(results: ResultIndex) -> None:
@@ -262,47 +240,3 @@ def read_ahead(results: ResultIndex) -> Thread:
     reader = Thread(target=prepare, daemon=True)
     reader.start()
     return reader
-
-
-def serve_requests(app: Flask, listening: socket.socket) -> None:
-    """Answer the requests that arrive at `listening`, until a signal arrives."""
-    # Waitress warns if requests wait for a thread, which is normal for browsers.
-    logging.getLogger("waitress.queue").setLevel(logging.ERROR)
-    server = waitress.create_server(
-        app,
-        sockets=[listening],
-        threads=_THREADS,
-        clear_untrusted_proxy_headers=False,  # They show that a request came through a proxy.
-        **_LIMITS,
-    )
-    server.run()  # It swallows the exception of the signal handler.
-
-
-def _listen(host: str, port: int) -> socket.socket:
-    family = socket.AF_INET6 if ":" in host else socket.AF_INET
-    try:
-        return socket.create_server((host, port), family=family)
-    except OSError as error:
-        # A failed look-up of the host name has a negative number, which `os.strerror` does not
-        # know.
-        reason = os.strerror(error.errno) if error.errno and error.errno > 0 else error.strerror
-        hint = "; choose another --port" if error.errno == errno.EADDRINUSE else ""
-        raise InputError(f"cannot serve at {host}, port {port}: {reason}{hint}") from error
-
-
-def _raise_on_signals() -> list[KeyboardInterrupt]:
-    """Make Ctrl-C, SIGTERM and SIGHUP raise an exception. Return a list that records each one.
-
-    Waitress swallows these exceptions, so `serve` needs the list to raise the last one again.
-    """
-    raised: list[KeyboardInterrupt] = []
-
-    def record_and_raise(number: int, _: FrameType | None) -> None:
-        raised.append(KeyboardInterrupt() if number == signal.SIGINT else Terminated())
-        raise raised[-1]
-
-    for number in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, record_and_raise)
-    if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:  # It is ignored under `nohup`.
-        signal.signal(signal.SIGHUP, record_and_raise)
-    return raised

@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 from playwright.sync_api import sync_playwright
 
+from dashboards.app import token_file
 from dashboards.export.browser import find_browser
 from docs.generator import image_files
 
@@ -43,6 +44,7 @@ def store(root: Path) -> None:
         browser = playwright.chromium.launch(executable_path=find_browser())
         for name, screen in SCREENS.items():
             page = browser.new_page(viewport={"width": _WIDTH_PX, "height": screen.height_px})
+            page.set_extra_http_headers({"Authorization": f"Bearer {token_file.read_or_create()}"})
             page.goto(address + screen.address, wait_until="networkidle")
             page.wait_for_selector(screen.last_drawn)
             page.screenshot(path=image_files.FOLDER / name, animations="disabled")

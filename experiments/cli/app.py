@@ -390,14 +390,13 @@ def playground(
     port: options.Port = 8050,
 ) -> None:
     """Step through the protocols message by message, and inject faults."""
-    from dashboards.app import server
-    from dashboards.app.access import Access
+    from dashboards.app import playground_server
     from experiments.extras.checking.case_options import check_protocols
 
     check_protocols(protocol or [])
     # Lesson 4, "Break it yourself", is the one in which the user injects faults.
     query = f"?lesson=4&protocols={','.join(protocol)}" if protocol else ""
-    server.serve(Path("results"), Access(), port, page=f"playground{query}")
+    playground_server.serve(port, query)
 
 
 @app.command(rich_help_panel=_START)

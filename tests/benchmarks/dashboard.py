@@ -41,7 +41,7 @@ import pyarrow.parquet as pq
 from flask import Response, request
 from playwright.sync_api import Page
 
-from dashboards.app import server
+from dashboards.app import server, wsgi_server
 from dashboards.app.result_index import ResultIndex
 from experiments.runner.simulated.simulated_backend import SimulatedBackend
 from experiments.runner.sweep import run_all
@@ -276,7 +276,7 @@ def wait_for(address: str) -> None:
 
 
 def serve(root: Path) -> None:
-    """Serve `root` like `paxoscope dashboard`, on a free port.
+    """Serve `root` like `paxoscope dashboard`, but without a token, on a free port.
 
     The first line of output is the address. Each further line is the time in milliseconds until a
     page had its figure.
@@ -318,7 +318,7 @@ def serve(root: Path) -> None:
     app.after_request(with_script)
     with socket.create_server(("127.0.0.1", 0)) as listening:
         print(f"http://127.0.0.1:{listening.getsockname()[1]}/", flush=True)
-        server.serve_requests(app, listening)
+        wsgi_server.serve_requests(app, listening)
 
 
 def main() -> None:

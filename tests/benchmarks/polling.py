@@ -26,8 +26,9 @@ from typing import NamedTuple
 import psutil
 from playwright.sync_api import Page
 
+from dashboards.app import token_file
 from experiments.storage import progress_file, store
-from tests.dashboards.app.browsing import VIEWPORT, chromium
+from tests.dashboards.app.browsing import VIEWPORT, chromium, log_in
 
 TIMEOUT_S = 120.0
 
@@ -74,6 +75,7 @@ def _dashboard() -> Iterator[Dashboard]:
         address = server.stdout.readline().split()[-1].rstrip("/")
         page = browser.new_page(viewport=VIEWPORT)
         page.set_default_timeout(1e3 * TIMEOUT_S)
+        log_in(page, address, token_file.read_or_create())
         yield Dashboard(Path(root), address, psutil.Process(server.pid), page)
 
 

@@ -52,7 +52,11 @@
                 query.append("change", change);
             }
         }
-        const state = await (await fetch(addressOf(`${ROUTE}?${query}`))).json();
+        const answer = await fetch(addressOf(`${ROUTE}?${query}`));
+        if (answer.status === 403) {
+            location.reload(); // The login has ended, so this shows the token page.
+        }
+        const state = await answer.json();
         showRows(refusal ? [...state.rows, refusal] : state.rows);
         const isSamePage = marker?.isConnected && marker.dataset.token === followed.token;
         if (isSamePage && (isOutdated || state.tokens[followed.change] !== followed.token)) {

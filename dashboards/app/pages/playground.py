@@ -12,11 +12,12 @@ from flask import Response, request, send_from_directory
 
 from dashboards.app.components import error_alert
 from dashboards.app.prefix import address
-from dashboards.app.result_index import ResultIndex
 from dashboards.playground import player
 from experiments.errors import InputError
 from experiments.extras.teaching.play_requests import answer_plays, read_recorded_case
 from experiments.storage import protocol_name
+
+PATH = "/playground"
 
 PLAYS = "/playground/plays"
 """The address that returns the plays of a script, one for each protocol."""
@@ -30,7 +31,7 @@ SCRIPTS = "/playground/scripts"
 STYLE_SHEETS = [f"{SCRIPTS}/{name}" for name in player.STYLE_SHEETS]
 
 
-def layout(_results: ResultIndex, query: str) -> Any:
+def layout(query: str) -> Any:
     """Return the page. Only a link to a test case is read here; the browser reads all others."""
     setup = {
         **player.setup(),
@@ -49,7 +50,7 @@ def layout(_results: ResultIndex, query: str) -> Any:
     return [dcc.Store(id="playground-setup", data=setup), html.Div(id="playground")]
 
 
-def connect(app: Dash, _results: ResultIndex) -> None:
+def connect(app: Dash) -> None:
     """Serve the plays and the JavaScript, and start the playground when the page opens."""
     app.server.add_url_rule(PLAYS, view_func=_serve_plays)
     app.server.add_url_rule(PLAYER, view_func=_serve_player)

@@ -18,6 +18,12 @@ def style_sheet() -> str:
     return f":root{{--font:{theme.FONT};{colours('light')}}}{_RULES}{RESULT_RULES}"
 
 
+def system_style_sheet() -> str:
+    """Return the shared rules for a page that follows the system's light or dark scheme."""
+    dark = f"@media (prefers-color-scheme:dark){{:root{{{colours('dark')}}}}}"
+    return f"{style_sheet()}{dark}:root{{color-scheme:light dark}}"
+
+
 def colours(scheme_name: str) -> str:
     """Return the declarations of the CSS variables that hold the colours of a scheme."""
     scheme = theme.SCHEMES[scheme_name]

@@ -1,5 +1,6 @@
 """Starts a browser and serves dashboards to it."""
 
+import secrets
 import shutil
 import socket
 from collections.abc import Iterator
@@ -11,7 +12,7 @@ from urllib.parse import urlencode
 from playwright.sync_api import Browser, Error, Locator, Page, ViewportSize, expect, sync_playwright
 from werkzeug.serving import make_server
 
-from dashboards.app import server
+from dashboards.app import login, server
 from dashboards.app.result_index import ResultIndex
 
 CHROMIUM = shutil.which("chromium-headless-shell") or shutil.which("chromium")
@@ -24,6 +25,8 @@ VIEWPORT: ViewportSize = {"width": 1280, "height": 900}
 FLAGS = ["--no-sandbox", "--disable-gpu", "--disable-quic", "--disable-background-networking"]
 
 expect.set_options(timeout=60_000)  # Long enough for a busy machine.
+
+SITE_TOKEN = secrets.token_hex()
 
 _idle: list[socket.socket] = []
 """The listening sockets of closed sites."""
@@ -41,6 +44,11 @@ def chromium(program: str | None = CHROMIUM) -> Iterator[Browser]:
         browser.close()
 
 
+def log_in(page: Page, address: str, token: str) -> None:
+    """Get the dashboard's cookie for a browser context, without loading a page."""
+    page.request.get(f"{address.rstrip('/')}/_favicon.ico", params={login.PARAMETER: token})
+
+
 class Site:
     """A running dashboard and a browser page that shows it."""
 
@@ -50,11 +58,13 @@ class Site:
         self._socket = _idle.pop() if _idle else socket.create_server(("127.0.0.1", 0))
         self.results = ResultIndex(root)
         self._app = server.create(self.results).server
+        login.require(self._app, SITE_TOKEN)
         self._serve()
         if browser not in _pages:
             _pages[browser] = browser.new_context(viewport=VIEWPORT).new_page()
         self.page = _pages[browser]
         self.page.set_default_timeout(120_000)  # Long enough for a busy machine.
+        log_in(self.page, f"http://127.0.0.1:{self._server.port}/", SITE_TOKEN)
         self.errors: list[str] = []
         self.page.on("console", self._on_console)
         self.page.on("pageerror", self._on_error)

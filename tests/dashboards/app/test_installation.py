@@ -18,6 +18,7 @@ from dashboards.app import manual
 from dashboards.app.server import PAGES
 from tests.dashboards.app.browsing import TRACES
 from tests.support.command import Command
+from tests.support.pages.dashboard_server import with_token
 
 ROOT = Path(__file__).parents[3]
 DEMO = "results/demo"
@@ -107,14 +108,14 @@ def test_a_wheel_runs_the_demo_and_shows_every_page(home: Path, page: Page) -> N
     dashboard = Command("dashboard", "--port=0", program=["new/bin/paxoscope"], folder=home)
     try:
         address = dashboard.read_until("dashboard: ").split()[-1].rstrip("/")
+        page.goto(with_token(f"{address}{manual.PATH}"))
+        expect(page.get_by_role("heading", level=1)).to_contain_text("manual")
         for path in PAGES:
             page.goto(f"{address}{path}?{urlencode(run) if path == '/run' else ''}")
             expect(page.locator("#page")).to_have_text(re.compile(r"\w+ \w+"))
             expect(page.get_by_text("cannot be shown")).to_have_count(0)
             if path in ("/", "/runs", "/run"):
                 expect(page.locator(TRACES).first).to_be_visible()
-        page.goto(f"{address}{manual.PATH}")
-        expect(page.get_by_role("heading", level=1)).to_contain_text("manual")
     finally:
         dashboard.kill()
 

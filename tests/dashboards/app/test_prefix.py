@@ -17,7 +17,7 @@ from dashboards.app.result_index import ResultIndex
 from experiments.errors import ArgumentError
 from experiments.storage import progress_file, store
 from tests.dashboards.app.browsing import VIEWPORT, click_a_point
-from tests.support.pages.dashboard_server import Command
+from tests.support.pages.dashboard_server import Command, with_token
 from tests.support.progress import PROGRESS
 from tests.support.results.folders import write_reproduction
 from tests.support.reverse_proxy import HOST_NAME, proxy_to
@@ -51,7 +51,7 @@ def test_a_reader_uses_the_dashboard_through_a_proxy(page: Page, port: int, stri
     page.on("pageerror", lambda error: errors.append(error.message))
     page.on("response", lambda answer: answer.status >= 400 and errors.append(answer.url))
     with proxy_to(port, PREFIX, strips=strips) as proxy:
-        page.goto(f"{proxy.address}/?folder=before")
+        page.goto(with_token(f"{proxy.address}/") + "&folder=before")
         page.get_by_role("radiogroup", name="Latency percentile").get_by_text("p95").click()
         page.wait_for_url(f"{proxy.address}/?folder=before&percentile=p95")
         page.get_by_role("button", name="Export", exact=True).click()
@@ -86,8 +86,9 @@ def test_a_reader_uses_the_dashboard_through_a_proxy(page: Page, port: int, stri
 
 def test_a_page_below_an_unknown_prefix_names_the_option(page: Page, port: int) -> None:
     with proxy_to(port, "/rnode/7", strips=True) as proxy:
-        page.goto(f"{proxy.address}/runs")
+        page.goto(with_token(f"{proxy.address}/runs"))
         expect(page.get_by_role("alert")).to_contain_text("--prefix /rnode/7/")
+    assert [cookie["path"] for cookie in page.context.cookies()] == ["/rnode/7"]
 
 
 @pytest.mark.long

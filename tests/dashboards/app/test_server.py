@@ -22,7 +22,7 @@ from playwright.sync_api import Browser, expect
 from plotly.io.json import to_json_plotly
 from typer.testing import CliRunner
 
-from dashboards.app import security, server
+from dashboards.app import security, server, token_file, wsgi_server
 from dashboards.app.access import Access
 from dashboards.app.components import report_link
 from dashboards.app.result_index import ResultIndex
@@ -33,7 +33,7 @@ from experiments.storage import progress_file, store
 from experiments.text.summary import Summary, save_summary, stamp_of
 from tests.dashboards.app.browsing import TRACES, Site, open_site
 from tests.support.page_content import texts
-from tests.support.pages.dashboard_server import PUBLIC, TIMEOUT_S, Command
+from tests.support.pages.dashboard_server import PUBLIC, TIMEOUT_S, Command, with_token
 from tests.support.progress import PROGRESS
 from tests.support.results.folders import write_reproduction
 
@@ -247,10 +247,10 @@ def report_of_the_root(root: Path) -> str:
 
 
 WITH_20_CONNECTIONS = """
-from dashboards.app import server
+from dashboards.app import wsgi_server
 from experiments.__main__ import main
 
-server._LIMITS |= {"connection_limit": 20, "channel_timeout": 1, "cleanup_interval": 1}
+wsgi_server._LIMITS |= {"connection_limit": 20, "channel_timeout": 1, "cleanup_interval": 1}
 main()
 """
 
@@ -283,6 +283,7 @@ def test_the_server_answers_once_its_address_is_printed_and_ends_cleanly(
     assert connection.getresponse().status == 413
     connection.close()
     proxied = {"Content-Type": "application/json", "X-Forwarded-For": "::1"}
+    proxied["Authorization"] = f"Bearer {token_file.read_or_create()}"
     connection.request("POST", "/activity/start", '{"name": "none"}', proxied)
     assert b"proxy" in connection.getresponse().read()
     connection.close()
@@ -297,8 +298,8 @@ def test_the_server_ends_only_after_the_pages_that_it_reads_ahead(
     """Otherwise Python may end in the middle of pyarrow, which aborts the process."""
     is_interrupted, prepared = threading.Event(), []
     show = server._lay_out
-    monkeypatch.setattr(server, "_raise_on_signals", lambda: [KeyboardInterrupt()])
-    monkeypatch.setattr(server, "serve_requests", lambda *_: is_interrupted.set())
+    monkeypatch.setattr(wsgi_server, "raise_on_signals", lambda: [KeyboardInterrupt()])
+    monkeypatch.setattr(wsgi_server, "serve_requests", lambda *_: is_interrupted.set())
     monkeypatch.setattr(server, "_READ_AHEAD_WAIT_S", TIMEOUT_S)
     monkeypatch.setattr(
         server, "_lay_out", lambda *page: is_interrupted.wait() and prepared.append(show(*page))
@@ -309,7 +310,7 @@ def test_the_server_ends_only_after_the_pages_that_it_reads_ahead(
 
 
 def assert_answers(address: str) -> None:
-    with urllib.request.urlopen(address, timeout=TIMEOUT_S) as answer:  # noqa: S310 - our own.
+    with urllib.request.urlopen(with_token(address), timeout=TIMEOUT_S) as answer:  # noqa: S310 - our own.
         assert answer.status == 200
 
 
@@ -331,13 +332,13 @@ def test_a_public_server_prints_a_warning_and_closes_idle_connections(
     command.signal(signal.SIGTERM)
     code, errors = command.ended()
     warning, *_, end = errors.splitlines()  # The server also warns of its connection limit.
-    assert "there is no password" in warning
+    assert "not encrypted" in warning
     assert (code, end) == (143, "paxoscope: terminated")
 
 
 def test_errors_at_the_start_are_one_line(root: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
-        server, "_raise_on_signals", list
+        wsgi_server, "raise_on_signals", list
     )  # Keep the signal handlers of this process.
     with socket.create_server(("127.0.0.1", 0)) as taken:
         port = str(taken.getsockname()[1])

@@ -22,7 +22,7 @@ from experiments.storage import store
 from experiments.storage.completeness import is_finished
 from experiments.testbed.testbed import Testbed
 from tests.dashboards.app.browsing import CHROMIUM, VIEWPORT, chromium
-from tests.support.pages.dashboard_server import Command
+from tests.support.pages.dashboard_server import Command, with_token
 from tests.support.safety import assert_no_stored_violation
 
 pytestmark = [
@@ -86,6 +86,7 @@ def test_a_sweep_on_the_cluster_shows_its_first_run_early_and_survives_a_restart
     with ExitStack() as cleanup:
         cleanup.callback(_remove_remote_folders, bed, folder)
         with dashboard(bed, root) as address:
+            page.goto(with_token(f"{address}sweeps"))  # The cookie also opens the second server.
             _start_sweep(page, address)
             expect(page.locator("#comparison tbody tr").first).to_be_visible(
                 timeout=1000 * JOB_TIMEOUT_S

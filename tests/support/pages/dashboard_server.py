@@ -5,6 +5,7 @@ import subprocess
 import sys
 from collections.abc import Mapping, Sequence
 
+from dashboards.app import token_file
 from dashboards.app.access import Access
 
 PUBLIC = Access("0.0.0.0")  # noqa: S104 - Nothing listens on it.
@@ -12,6 +13,11 @@ PUBLIC = Access("0.0.0.0")  # noqa: S104 - Nothing listens on it.
 TIMEOUT_S = 120.0
 
 DASHBOARD = ("-m", "experiments", "dashboard")
+
+
+def with_token(address: str) -> str:
+    """Return an address without a query as a terminal shows it, with the token."""
+    return f"{address}?token={token_file.read_or_create()}"
 
 
 class Command:
@@ -37,10 +43,10 @@ class Command:
         )
 
     def address(self) -> str:
-        """Wait until the server listens and return its address."""
+        """Wait until the server listens and return its address, which has no token."""
         assert self._process.stdout is not None
         line = self._process.stdout.readline()
-        assert line.startswith("dashboard: http://"), self.ended()
+        assert line.startswith(("dashboard: http://", "playground: http://")), self.ended()
         return line.split()[-1]
 
     def signal(self, number: int) -> None:

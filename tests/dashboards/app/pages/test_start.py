@@ -191,6 +191,7 @@ def test_a_second_tab_names_the_folder_that_it_will_write(browser: Browser, tmp_
         second = site.open(
             "/start", protocol="jpaxos", duration_s="0.2", warmup_s="0.1", clients="2"
         )
+        first.context.add_cookies(second.context.cookies())
         first.goto(second.url.replace("clients=2", "clients=1"), timeout=120_000)
         promise = second.get_by_text("The results go to")
         taken = promise.inner_text()
