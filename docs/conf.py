@@ -5,14 +5,11 @@ plain Markdown. The navigation comes from the lists of links in docs/contents.md
 """
 
 import re
-from functools import cache
 from pathlib import Path
-from typing import Any
 
 from pygments.lexers.special import TextLexer
 from sphinx.application import Sphinx
 
-from dashboards.app import manual_redirects
 from experiments import __version__
 
 project = "Paxoscope"
@@ -40,10 +37,8 @@ html_copy_source = html_show_copyright = html_show_sphinx = html_use_index = Fal
 
 
 def setup(app: Sphinx) -> None:
-    """Add the navigation and redirects, and show fault schedules as plain text."""
+    """Add the navigation, and show fault schedules as plain text."""
     app.connect("source-read", _add_navigation)
-    app.connect("html-page-context", _redirect_anchors)
-    app.connect("build-finished", _write_moved_pages)
     app.add_lexer("faults", TextLexer)
 
 
@@ -62,32 +57,3 @@ def _add_navigation(app: Sphinx, name: str, source: list[str]) -> None:
     for caption, entries in sections.items():
         options = ["```{toctree}", ":hidden:", f':caption: "{caption}"']
         source[0] += "\n".join(["\n", *options, "", *entries, "```"])
-
-
-def _redirect_anchors(
-    app: Sphinx, name: str, _template: str, context: dict[str, Any], _doctree: object
-) -> None:
-    if targets := _redirects(app.srcdir).get(name):
-        context["metatags"] += manual_redirects.script_tag(targets, _redirect_script_url(name))
-
-
-def _write_moved_pages(app: Sphinx, error: Exception | None) -> None:
-    if error or app.builder.format != "html":
-        return
-    for name, targets in _redirects(app.srcdir).items():
-        if manual_redirects.WHOLE_PAGE in targets:
-            html = manual_redirects.moved_page(targets, _redirect_script_url(name))
-            (app.outdir / f"{name}.html").write_text(html, encoding="utf-8")
-
-
-@cache
-def _redirects(source: Path) -> dict[str, dict[str, str]]:
-    """Return the redirects by document name, with addresses in the built site."""
-    return {
-        page.removesuffix(".md"): {old: new.replace(".md", ".html") for old, new in targets.items()}
-        for page, targets in manual_redirects.read(source / manual_redirects.TABLE).items()
-    }
-
-
-def _redirect_script_url(name: str) -> str:
-    return "../" * name.count("/") + f"_static/{Path(manual_redirects.SCRIPT).name}"

@@ -17,7 +17,6 @@ from markdown_it import MarkdownIt
 from markdown_it.token import Token
 from werkzeug import Response
 
-from dashboards.app import manual_redirects
 from dashboards.app.prefix import address
 from dashboards.figures.style import look
 from experiments.storage.environment import ROOT
@@ -33,12 +32,8 @@ PATTERNS = (
     "docs/*.ipynb",
     "docs/cluster/*.*",
     "docs/cluster/kubernetes/*",
-    manual_redirects.TABLE,
-    manual_redirects.SCRIPT,
 )
-"""The files of the manual: its pages, pictures, linked examples and redirects."""
-
-_MIME_TYPES = {".png": "image/png", ".js": "text/javascript"}
+"""The files of the manual: its pages, pictures and linked examples."""
 
 _STYLE = """
 body { overflow-wrap: break-word; }
@@ -65,16 +60,11 @@ def connect(app: Dash) -> None:
 
     def send_manual_file(name: str) -> Response:
         path = files().get(name)
-        targets = redirects().get(name, {})
-        script_url = address(PATH + manual_redirects.SCRIPT)
-        if manual_redirects.WHOLE_PAGE in targets:
-            return Response(manual_redirects.moved_page(targets, script_url), mimetype="text/html")
         if path is None:
             abort(404, "The manual has no such page.")
         if path.suffix == ".md":
-            head = manual_redirects.script_tag(targets, script_url) if targets else ""
-            return Response(render(path, head), mimetype="text/html")
-        return send_file(path, mimetype=_MIME_TYPES.get(path.suffix, "text/plain"))
+            return Response(render(path), mimetype="text/html")
+        return send_file(path, mimetype="image/png" if path.suffix == ".png" else "text/plain")
 
     app.server.add_url_rule(PATH, view_func=open_manual)
     app.server.add_url_rule(f"{PATH}<path:name>", view_func=send_manual_file)
@@ -90,13 +80,6 @@ def files() -> dict[str, Path]:
     return {path.relative_to(folder).as_posix(): path for path in paths}
 
 
-@cache
-def redirects() -> dict[str, dict[str, str]]:
-    """Return the new address for each former page and anchor."""
-    table = files().get(manual_redirects.TABLE)
-    return manual_redirects.read(table) if table else {}
-
-
 def _folder() -> Path | None:
     """Return the folder that contains `docs`, or None if only the code was copied here."""
     if (ROOT / "pyproject.toml").is_file() and (ROOT / FIRST_PAGE).is_file():
@@ -108,8 +91,8 @@ def _folder() -> Path | None:
     return None
 
 
-def render(path: Path, head: str = "") -> str:
-    """Return a page of the manual as HTML, with the extra elements in `head`."""
+def render(path: Path) -> str:
+    """Return a page of the manual as HTML."""
     markdown = MarkdownIt("commonmark").enable("table")
     tokens = markdown.parse(path.read_text(encoding="utf-8"))
     headings = _add_anchors(tokens)
@@ -123,7 +106,7 @@ def render(path: Path, head: str = "") -> str:
         '<!doctype html><html lang="en"><meta charset="utf-8">'
         '<meta name="viewport" content="width=device-width, initial-scale=1">'
         f'<link rel="icon" href="{root}_favicon.ico">'
-        f"<title>{title} - Paxoscope</title><style>{style}</style>{head}"
+        f"<title>{title} - Paxoscope</title><style>{style}</style>"
         f'<nav><a href="{root}">Dashboard</a><a href="{contents}">Contents</a></nav>'
         f'<main class="card">{markdown.renderer.render(tokens, markdown.options, {})}</main></html>'
     )

@@ -9,7 +9,6 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Browser, Page, expect
 
-from dashboards.app.manual import redirects
 from tests.docs.pages import DOCS, ROOT
 
 TIMEOUT_MS = 60_000
@@ -96,32 +95,6 @@ def test_one_of_the_first_two_hits_answers_a_question(page: Page, question: str)
 def test_a_search_for_a_name_finds_its_reference(page: Page, name: str, found: str) -> None:
     open_first_hit(page, name)
     assert page.url.endswith(f"/docs/reference/{found}.html#{name.replace('_', '-')}")
-
-
-@pytest.mark.long
-@pytest.mark.parametrize(
-    ("old", "new"),
-    [
-        ("form.html", "dashboard.html#start-a-sweep"),
-        ("tuning.html#change-the-batch-size", "peaks.html#change-the-batch-size"),
-        ("lecture.html#the-picture", "lecture.html#read-the-log"),
-        ("failover.html#what-verbs", "faults.html#what-verbs"),
-    ],
-)
-def test_an_old_link_opens_the_new_section(page: Page, manual: Path, old: str, new: str) -> None:
-    page.goto(f"{manual.as_uri()}/docs/guides/{old}", wait_until="commit")
-    expect(page.locator(":target")).to_be_in_viewport(timeout=TIMEOUT_MS)
-    assert page.url.endswith(new)
-
-
-@pytest.mark.long
-def test_every_redirect_has_its_target_in_the_site(manual: Path) -> None:
-    """Sphinx spells anchors with apostrophes or underscores differently from the dashboard."""
-    for name, targets in redirects().items():
-        for target in targets.values():
-            file, _, anchor = target.partition("#")
-            html = ((manual / name).parent / file).with_suffix(".html").read_text()
-            assert not anchor or f'id="{anchor}"' in html, target
 
 
 @pytest.mark.system

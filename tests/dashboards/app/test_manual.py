@@ -35,20 +35,6 @@ def test_every_link_leads_to_a_served_file_and_heading() -> None:
                 assert not target.fragment or f'id="{target.fragment}"' in pages[target.path], link
 
 
-@pytest.mark.parametrize(
-    ("page", "target"),
-    [("form.md", "dashboard.md#start-a-sweep"), ("lecture.md", "lecture.md#read-the-log")],
-)
-def test_a_page_with_moved_sections_loads_the_redirect_script(
-    client: FlaskClient, page: str, target: str
-) -> None:
-    html = client.get(f"{manual.PATH}docs/guides/{page}").text
-    ((script_url, targets),) = re.findall(r'<script src="(.+?)" data-targets="(.+?)"', html)
-    assert target in targets
-    with client.get(script_url) as script:
-        assert script.mimetype == "text/javascript"
-
-
 @pytest.mark.parametrize("name", ["pyproject.toml", "docs/conf.py", "docs/../pyproject.toml"])
 def test_other_files_are_not_found(client: FlaskClient, name: str) -> None:
     assert client.get(manual.PATH + name).status_code == 404
