@@ -24,7 +24,6 @@ from dashboards.app import (
     layout,
     login,
     manual,
-    old_links,
     prefix,
     reports,
     security,
@@ -111,7 +110,6 @@ def create(results: ResultIndex, access: Access = _DIRECT) -> Dash:
     form_links.connect(app, results)
     sweep_routes.connect(app, results)
     security.protect(app, access, [index_page.FIRST_SCRIPT])
-    old_links.connect(app)
     prefix.mount(app.server, access.prefix)
     return app
 

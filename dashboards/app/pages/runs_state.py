@@ -16,9 +16,6 @@ from experiments.suite.overrides import as_list
 PROTOCOL = "protocol"
 LINEAR, LOGARITHMIC = "linear", "log"
 
-_OLD_KEYS = {"x": "x_axis", "facet": "columns"}
-"""Links of earlier releases have these keys, which applied only to the figure "custom"."""
-
 
 @dataclass(frozen=True)
 class RunsState:
@@ -55,9 +52,6 @@ class RunsState:
             parameters = parse_qs(query.removeprefix("?"), max_num_fields=1000)
         except ValueError:  # More fields than any state has.
             return cls()
-        if parameters.get("figure", [""])[-1] == "custom":
-            old = {_OLD_KEYS[key]: parameters[key] for key in _OLD_KEYS if key in parameters}
-            parameters = old | parameters
         return cls.of(parameters)
 
     @classmethod

@@ -131,7 +131,7 @@ def test_new_runs_change_neither_the_readers_view_nor_the_current_run(
     begin(folder)
     with open_site(browser, tmp_path) as site:
         site.page.set_viewport_size({"width": 1280, "height": 500})
-        page = site.open("/live", folder="mine", percentile="p95")
+        page = site.open("/", folder="mine", percentile="p95")
         address = page.url
         expect(page.locator(f"#current-run {TRACES}")).to_have_count(12)
         figure = page.locator("#current-run .js-plotly-plot").element_handle()

@@ -26,18 +26,11 @@ def test_a_link_restores_the_state(state: RunsState) -> None:
     assert RunsState.from_query(state.to_query()) == state
 
 
-@pytest.mark.parametrize("query", ["?x=none&facet=seed&percentile=1", "?" + "&".join("a=1" * 2000)])
+@pytest.mark.parametrize(
+    "query", ["?x_axis=none&columns=nothing&percentile=1", "?" + "&".join("a=1" * 2000)]
+)
 def test_invalid_values_are_replaced_by_defaults(query: str) -> None:
     assert RunsState.from_query(query) == RunsState()
-
-
-def test_the_axes_in_an_old_link_apply_only_to_the_custom_figure() -> None:
-    """Old links had the values of the hidden controls, whatever the figure."""
-    axes = "x=clients&facet=replicas"
-    custom = RunsState(figure="custom", x_axis="clients", columns="replicas")
-    assert RunsState.from_query(f"?figure=custom&{axes}") == custom
-    assert RunsState.from_query(f"?figure=replicas&{axes}") == RunsState(figure="replicas")
-    assert RunsState.from_query(f"?{axes}") == RunsState()
 
 
 @pytest.mark.parametrize("filters", ["[1", "[]", "3"])
