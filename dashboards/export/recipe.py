@@ -14,7 +14,7 @@ import plotly.graph_objects as go
 
 from dashboards.export import captions
 from dashboards.figures import headline
-from dashboards.figures.catalogue import CATALOGUE, current_name
+from dashboards.figures.catalogue import CATALOGUE
 from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.drawing.view import View
 from dashboards.figures.scatter import custom, label_by_folder
@@ -53,7 +53,7 @@ class Recipe:
         """Draw the figure for a screen. Raises InputError if it does not apply to the runs."""
         if not self.name:
             raise InputError("figure '': must be the name of a figure, such as throughput")
-        entry = CATALOGUE.get(current_name(self.name, CATALOGUE))
+        entry = CATALOGUE.get(self.name)
         if len(self.folders) > 1 and entry and not entry.takes_points:
             reason = "reads the tables of a single folder; leave out --with"
             raise InputError(f"figure {self.name!r}: {reason}")
@@ -61,7 +61,7 @@ class Recipe:
 
     def caption(self, figure: go.Figure) -> str:
         """Return the caption of the figure that `draw` has returned."""
-        plot = CATALOGUE[current_name(self.name, CATALOGUE)].plot
+        plot = CATALOGUE[self.name].plot
         records_its_runs = bool(facts_of(figure))
         has_own_caption = plot.caption != f"{plot.title}."
         if not (records_its_runs or has_own_caption):

@@ -7,7 +7,7 @@ named after its function. To add a figure, write the function and add a `Catalog
 
 import inspect
 import math
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -46,27 +46,6 @@ from experiments.text import setting_phrase
 
 Read = Callable[[Path, pd.DataFrame], Sequence[Any]]
 """Reads the arguments of a figure from a result folder, for some of its runs."""
-
-_OLD_NAMES = {
-    # In links to the page Runs.
-    "throughput": "throughput_by_clients",
-    "percentiles": "latency_by_clients",
-    "replicas": "throughput_by_replicas",
-    "workloads": "throughput_by_workload",
-    "hosts": "usage_of_hosts",
-    "faults": "runs_with_faults",
-    "failover": "waits_after_faults",
-    "regions": "latency_by_region",
-    "map": "latency_map",
-    "reads": "readers",
-    "reads-writes": "reads_and_writes",
-    "best-settings": "best_settings",
-    "unloaded": "latency_without_load",
-    # In reproductions.
-    **{figure.old_id: figure.plot for figure in OF_REPRODUCTION.values() if figure.old_id},
-}
-"""The current name of each figure, by the name that it had in release 0.1.0."""
-
 
 _PANELS = ("rows", "columns")
 _BARS = ("x", *_PANELS, "log_y")
@@ -202,16 +181,6 @@ def entry_of(plot: theme.FigureType[...]) -> CatalogueFigure:
         if entry.plot is plot:
             return entry
     return CatalogueFigure(plot)
-
-
-def current_name(name: str, offered: Collection[str]) -> str:
-    """Translate the name of a figure in an earlier release to its name today.
-
-    A name among those `offered` stays, even if it once meant another figure.
-    """
-    if name in offered:
-        return name
-    return _OLD_NAMES.get(name, name)
 
 
 def _reproduction_entry(

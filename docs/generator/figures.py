@@ -15,8 +15,7 @@ from experiments.suite.evaluations import FIGURES as OF_REPRODUCTION
 _INTRODUCTION = """\
 `paxoscope figure results/demo latency_cdf` draws a figure by its name. In Python, `results.figures`
 lists those that apply to some results, and `results.figure(name, **options)` returns one. A *curve*
-is a protocol with one combination of all settings but `clients`. The names of release 0.1.0 still
-work in commands and links."""
+is a protocol with one combination of all settings but `clients`."""
 
 _PLACES = """\
 Every setting that varies gets a place, so the picture alone tells the settings of each marker.

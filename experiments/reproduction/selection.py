@@ -19,7 +19,7 @@ def wanted_figures(
     figures = [name for name, figure in FIGURES.items() if figure.is_of_real_hosts == is_measured]
     claims = {claim.claim_id: claim for claim in CLAIMS if _is_of_real_hosts(claim) == is_measured}
     for name in figure_ids:
-        _check_known("figure", FIGURES[name].figure_id if name in FIGURES else name, figures)
+        _check_known("figure", name, figures)
     wanted = list(figure_ids)
     for claim_id in claim_ids:
         _check_known("claim", claim_id, claims)

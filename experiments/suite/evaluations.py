@@ -26,8 +26,6 @@ class Figure(NamedTuple):
     """The suites that it is drawn from; none if it needs no runs."""
     plot: str = ""
     """The name of its entry in `dashboards.figures.catalogue`."""
-    old_id: str = ""
-    """Its id in release 0.1.0, if different."""
     is_quick: bool = True
     """Whether a quick reproduction includes it by default."""
 
@@ -35,19 +33,6 @@ class Figure(NamedTuple):
     def is_of_real_hosts(self) -> bool:
         """Whether it is drawn from runs on real hosts."""
         return any(suite in NAMES for suite in self.suites)
-
-
-class _Figures(dict[str, Figure]):
-    """Figures by id. Their old ids find them too, but are not listed."""
-
-    def __missing__(self, old_id: str) -> Figure:
-        by_old_id = {figure.old_id: figure for figure in self.values() if figure.old_id}
-        return by_old_id[old_id]
-
-    def __contains__(self, name: object) -> bool:
-        if not name:
-            return False
-        return any(name in (figure.figure_id, figure.old_id) for figure in self.values())
 
 
 def _parse_figure(figure_id: str, table: dict[str, Any]) -> Figure:
@@ -60,10 +45,10 @@ _DECLARATIONS = tomllib.loads(Path(__file__).with_suffix(".toml").read_text("utf
 
 SUITES: dict[str, Sequence[str]] = _DECLARATIONS["suites"]
 """The suites on modelled hosts, and the overrides (`--set`) of each for a quick run."""
-FIGURES = _Figures(
-    (figure_id, _parse_figure(figure_id, table))
+FIGURES = {
+    figure_id: _parse_figure(figure_id, table)
     for figure_id, table in _DECLARATIONS["figures"].items()
-)
+}
 
 
 class Evaluation(NamedTuple):

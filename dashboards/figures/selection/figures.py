@@ -6,7 +6,7 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.figures import headline
-from dashboards.figures.catalogue import CATALOGUE, current_name, entry_of
+from dashboards.figures.catalogue import CATALOGUE, entry_of
 from dashboards.figures.compared_pair import largest_speedup
 from dashboards.figures.drawing.curves import has_latency
 from dashboards.figures.drawing.view import View
@@ -100,7 +100,7 @@ def draw(plot: theme.FigureType[...], folder: Path, runs: pd.DataFrame) -> go.Fi
 
 
 def _checked_name(folder: Path, name: str, runs: pd.DataFrame) -> str:
-    """Return a figure's current name. Raises InputError if it does not apply to the runs."""
+    """Return a figure's name, by default the first. Raise InputError if it does not apply."""
     if not is_valid(runs).any():
         raise InputError(f"{folder}: no run is valid, so there is nothing to draw")
     if name in BY_NAME_ONLY:
@@ -109,7 +109,7 @@ def _checked_name(folder: Path, name: str, runs: pd.DataFrame) -> str:
     if name in CATALOGUE and CATALOGUE[name].applies_to(points):
         return name  # This avoids computing the comparison table.
     suitable = names(folder, runs)
-    name = current_name(name, suitable) or suitable[0]  # It may be of an earlier release.
+    name = name or suitable[0]
     # Empty figures are not offered, but a program that names one still gets it.
     is_empty = not has_latency(points) and name in (plot.__name__ for plot in LATENCY_CURVES)
     if name not in suitable and not is_empty:

@@ -178,7 +178,7 @@ def test_labels_of_events_do_not_touch(
     shown = [graph(name, figure) for name, figure in figures.items()]
     monkeypatch.setitem(server.PAGES, "/sample", server.Page("Sample", lambda *_: shown))
     with open_site(browser, tmp_path) as site:
-        page = site.open("/runs", figure="faults")
+        page = site.open("/runs", figure="runs_with_faults")
         expect(page.get_by_text("host 0 (leader) killed")).not_to_have_count(0)
         expect_none(page, TOUCHING, "runs")
         page = site.open("/sample")

@@ -5,14 +5,10 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pandas as pd
-import plotly.graph_objects as go
 import pytest
 
-from dashboards.figures import headline
 from dashboards.figures.drawing.grid import PLACEHOLDER
 from dashboards.figures.selection import figures
-from dashboards.figures.throughput import throughput_by_clients
-from dashboards.report import suite_report
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.errors import InputError
 from tests.support.results.folders import write_results
@@ -95,27 +91,11 @@ def test_a_figure_that_does_not_apply_is_refused_with_the_valid_choices(tmp_path
         figures.figure(tmp_path, "latency_by_region")
 
 
-@pytest.mark.long
-def test_a_figure_is_also_drawn_by_its_old_names(tmp_path: Path) -> None:
-    write_results(tmp_path, runs_of(clients=(1, 100), repeats=1))
-    names = ("latency_by_clients", "percentiles", "response-clients")
-    assert len({figures.figure(tmp_path, name).to_json() for name in names}) == 1
-    # Links to the page Runs meant another figure by this name.
-    assert figures.figure(tmp_path, "throughput").layout.title.text == headline.throughput.title
-
-
 def test_without_valid_runs_there_is_no_figure(tmp_path: Path) -> None:
     write_results(tmp_path, failed(runs_of(("jpaxos",), (3,), (1,), 1), 0, outcome="broken"))
     assert figures.names(tmp_path) == []
     with pytest.raises(ValueError, match="no run is valid, so there is nothing to draw"):
         figures.figure(tmp_path, "throughput_by_clients")
-
-
-def test_programs_of_the_first_release_import_draw_from_the_report(tmp_path: Path) -> None:
-    runs = runs_of(clients=(1, 100))
-    write_results(tmp_path, runs)
-    draw = vars(suite_report)["draw"]
-    assert isinstance(draw(throughput_by_clients, tmp_path, runs), go.Figure)
 
 
 @pytest.mark.system

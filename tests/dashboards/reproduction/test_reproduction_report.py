@@ -216,7 +216,7 @@ def test_links_lead_only_to_the_page_and_to_its_sources_and_nothing_is_loaded(pa
 
 def test_a_figure_has_a_caption_and_a_description_of_its_runs(page: str) -> None:
     text = words_of(page)
-    assert FIGURES["throughput-clients"].caption in text
+    assert FIGURES["throughput_by_clients"].caption in text
     stands_on = "From srds12_clients: 4 runs (1 per point); simulated; host profile srds12"
     assert f"{stands_on}; 1 excluded." in text
 
@@ -233,7 +233,7 @@ def test_warnings_name_their_suites_and_compare_no_suites(folder: Path) -> None:
     write_suite(folder, "srds12_clients", runs_of(clients=(1, 10), repeats=1))
     settled = runs_of(clients=(16_000,)).assign(duration_s=5.0, requests_per_frame_max=1)
     write_suite(folder, "srds12_replicas", failed(settled, 0, outcome="overdue"))
-    html = render(folder, "throughput-clients", "throughput-replicas")
+    html = render(folder, "throughput_by_clients", "throughput_by_replicas")
     warnings = words_of(html[html.index('<ul class="warnings">') :])
     assert re.search(r"few-repeats 5 points", warnings)
     assert "overdue" not in warnings[: warnings.index("Running time")]
@@ -246,7 +246,7 @@ def test_a_figure_without_a_valid_run_is_replaced_by_a_text(folder: Path) -> Non
     for row in range(len(runs)):
         runs = failed(runs, row, outcome="no leader")
     write_suite(folder, "srds12_clients", runs)
-    html = render(folder, "throughput-clients", "host-load")
+    html = render(folder, "throughput_by_clients", "usage_of_hosts")
     assert html.count("has no valid runs") == 2
     assert "plotly-graph-div" not in html
     assert html.count("no leader") >= 2
@@ -268,7 +268,7 @@ def test_a_figure_that_fails_is_named_and_the_others_are_shown(
 def test_faults_are_shown_over_time(folder: Path) -> None:
     runs, *over_time = results_with_faults("2 kill host leader")
     tables = dict(zip(("timeline", "latency", "events"), over_time, strict=True))
-    of_faults = ("leader-crash", "follower-crash", "false-suspicion")
+    of_faults = ("leader_crash", "follower_crash", "false_suspicion")
     for figure_id in of_faults:
         write_suite(folder, FIGURES[figure_id].suites[0], runs, **tables)
     html = render(folder, *of_faults)
@@ -281,7 +281,7 @@ def test_a_figure_of_two_suites_is_drawn_from_both(folder: Path) -> None:
     for protocol in ("jpaxos", "spaxos"):
         name = f"srds12_batch_window_{protocol}"
         write_suite(folder, name, runs_of((protocol,), clients=(1_000,), repeats=1))
-    html = render(folder, "batch-window")
+    html = render(folder, "throughput_by_batch_and_window")
     assert (
         "<code>srds12_batch_window_jpaxos</code>, <code>srds12_batch_window_spaxos</code>" in html
     )
@@ -315,8 +315,8 @@ def test_every_figure_of_the_evaluation_can_be_drawn() -> None:
     assert {each.plot for each in FIGURES.values() if each.suites} <= CATALOGUE.keys()
 
 
-def test_a_figure_has_an_anchor_for_its_name_and_for_its_old_one(page: str) -> None:
-    assert {"usage_of_hosts", "host-load"} <= {*re.findall(r' id="([\w-]+)"', page)}
+def test_a_figure_has_an_anchor_for_its_name(page: str) -> None:
+    assert ' id="usage_of_hosts"' in page
 
 
 @pytest.mark.long
@@ -339,13 +339,13 @@ def test_an_invalid_scorecard_is_reported_in_one_line(folder: Path, content: str
     if content is not None:
         (folder / "scorecard.json").write_text(content)
     with pytest.raises(ResultsError, match=r"scorecard\.json: ") as raised:
-        reproduction_report.render(folder, [FIGURES["throughput-clients"]])
+        reproduction_report.render(folder, [FIGURES["throughput_by_clients"]])
     assert "\n" not in str(raised.value)
 
 
 def test_a_suite_without_results_is_reported(folder: Path) -> None:
     with pytest.raises(ResultsError, match="no results here"):
-        reproduction_report.render(folder, [FIGURES["throughput-clients"]])
+        reproduction_report.render(folder, [FIGURES["throughput_by_clients"]])
 
 
 def test_missing_message_counts_are_reported_in_one_line(folder: Path) -> None:

@@ -81,7 +81,7 @@ def test_an_option_without_effect_is_named_in_a_note(line: str, named: str) -> N
         "run free.toml --peak --precision 5 --set repeats_max=5 --set loads_below_peak=2",
         "check --faults groups --protocol raft",
         "check --faults all",
-        "reproduce --figure messages --figure throughput-clients --address local",
+        "reproduce --figure messages --figure throughput_by_clients --address local",
         "bench --clients 1 --clients 2 --set replicas=5",
         "testbed run no-such-program --hosts 1 --hosts 2",
     ],

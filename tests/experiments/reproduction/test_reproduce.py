@@ -34,7 +34,7 @@ def fail_one(config: RunConfig) -> RunResult:
     return measured(config)
 
 
-QUICK_CLIENTS = ("--quick", "--figure", "throughput-clients")
+QUICK_CLIENTS = ("--quick", "--figure", "throughput_by_clients")
 
 
 @pytest.fixture(scope="module")
@@ -114,7 +114,7 @@ def test_backend_and_address_reach_the_runs(reproduced: Stage) -> None:
 @pytest.mark.long
 def test_finished_runs_are_not_repeated(reproduced: Stage, monkeypatch: pytest.MonkeyPatch) -> None:
     ran = len(reproduced.ran)
-    options = "--quick", "--figure", "host-load", "--backend", "ray"
+    options = "--quick", "--figure", "usage_of_hosts", "--backend", "ray"
     monkeypatch.setattr(environment, "commit", lambda: "later")
     result = reproduced.run(*options)
     assert result.exit_code == 0
@@ -124,7 +124,7 @@ def test_finished_runs_are_not_repeated(reproduced: Stage, monkeypatch: pytest.M
 
 @pytest.mark.long
 def test_other_figures_are_added_to_the_report_and_the_scorecard(reproduced: Stage) -> None:
-    options = "--quick", "--figure", "messages", "--figure", "family", "--backend", "ray"
+    options = "--quick", "--figure", "messages", "--figure", "landscape", "--backend", "ray"
     assert reproduced.run(*options).exit_code == 0
     ids = [row["id"] for row in json.loads((reproduced.folder / "scorecard.json").read_text())]
     assert ids.index("jpaxos-followers") < ids.index("formulas")
@@ -141,7 +141,7 @@ def test_claims_keep_the_details_that_come_from_suites_of_other_figures(
     monkeypatch.setattr(peak_settings, "TRIALS_MAX", 1)  # Made-up runs never reach a peak.
     monkeypatch.setitem(SUITES, "srds12_replicas", ["replicas=3"])
     monkeypatch.setitem(SUITES, "srds12_split", ["replicas=3", 'case=["0 %", "40 %"]'])
-    figures = "--quick", "--figure", "throughput-replicas"
+    figures = "--quick", "--figure", "throughput_by_replicas"
     assert stage.run(*figures, "--figure", "calibration").exit_code == 0
     scorecard = (stage.folder / "scorecard.json").read_text()
     assert "is 40%" in scorecard
@@ -151,7 +151,7 @@ def test_claims_keep_the_details_that_come_from_suites_of_other_figures(
 
 @pytest.mark.long
 def test_a_precision_adds_no_runs_and_shortens_those_without_faults(stage: Stage) -> None:
-    figures = "--figure", "same-load", "--figure", "throughput-clients"
+    figures = "--figure", "latency_at_equal_load", "--figure", "throughput_by_clients"
     assert stage.run("--quick", *figures, "--precision", "5").exit_code == 0
     assert len(stage.ran) == 6 + 10
     assert {config.run_length for config in stage.ran} == {"as_needed"}
@@ -165,7 +165,7 @@ def test_an_invalid_precision_leaves_no_folder(stage: Stage) -> None:
 
 @pytest.mark.long
 def test_a_precision_repeats_only_what_claims_are_judged_by(stage: Stage) -> None:
-    figures = "--figure", "leader-crash", "--figure", "model-check"
+    figures = "--figure", "leader_crash", "--figure", "capacity_and_throughput"
     assert stage.run(*figures, "--precision", "5").exit_code == 0
     runs = Counter(bool(config.faults) for config in stage.ran if config.backend == "ray")
     assert runs == {True: 2, False: 4 * 3}
@@ -195,7 +195,7 @@ def test_nothing_is_written_through_a_link(stage: Stage, tmp_path: Path, name: s
     elsewhere.mkdir()
     stage.folder.mkdir()
     (stage.folder / name).symlink_to(elsewhere)
-    result = stage.run("--figure", "messages", "--figure", "throughput-clients")
+    result = stage.run("--figure", "messages", "--figure", "throughput_by_clients")
     reason = f"points outside {stage.folder}; choose another folder with --out"
     assert (result.stderr, result.exit_code) == (f"paxoscope: {stage.folder / name}: {reason}\n", 2)
     assert not list(elsewhere.iterdir())
@@ -213,13 +213,13 @@ def test_an_unknown_figure_is_refused(stage: Stage) -> None:
 
 @pytest.mark.long
 def test_faults_can_also_be_simulated(stage: Stage) -> None:
-    stage.run("--quick", "--figure", "leader-crash", "--backend", "simulation")
+    stage.run("--quick", "--figure", "leader_crash", "--backend", "simulation")
     assert {(bool(config.faults), config.backend) for config in stage.ran} == {(True, "simulation")}
 
 
 @pytest.mark.system
 def test_quick_and_full_runs_are_not_mixed_in_a_folder(reproduced: Stage) -> None:
-    result = reproduced.run("--figure", "throughput-clients", "--backend", "ray")
+    result = reproduced.run("--figure", "throughput_by_clients", "--backend", "ray")
     assert result.exit_code == 2
     assert result.stderr.startswith(
         f"paxoscope: {reproduced.folder}: holds a reproduction of another kind"

@@ -149,7 +149,7 @@ def test_an_unpacked_reproduction_can_be_continued(
         return backends[-1]
 
     use_fake_backends(monkeypatch, backend)
-    quick = ("reproduce", "--quick", "--figure", "throughput-clients", "--out")
+    quick = ("reproduce", "--quick", "--figure", "throughput_by_clients", "--out")
     assert _paxoscope(*quick, tmp_path / "here").exit_code == 0
     archive = bundle.write(tmp_path / "here")
     (tmp_path / "elsewhere").mkdir()
@@ -159,7 +159,7 @@ def test_an_unpacked_reproduction_can_be_continued(
     again = _paxoscope(*quick, unpacked)
     assert again.exit_code == 0, again.output
     assert [backend.ran for backend in backends] == ran
-    full = _paxoscope("reproduce", "--figure", "throughput-clients", "--out", unpacked)
+    full = _paxoscope("reproduce", "--figure", "throughput_by_clients", "--out", unpacked)
     assert full.exit_code == 2
     assert "holds a reproduction of another kind" in full.stderr
 

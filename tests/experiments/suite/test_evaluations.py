@@ -33,15 +33,8 @@ def test_every_suite_has_a_figure_and_every_claim_uses_known_suites() -> None:
     assert len({claim.claim_id for claim in CLAIMS}) == len(CLAIMS)
 
 
-def test_a_figure_is_found_by_its_old_id_and_listed_by_its_name() -> None:
-    assert "response-clients" in FIGURES
-    assert FIGURES["response-clients"] is FIGURES["latency_by_clients"]
-    assert "response-clients" not in [*FIGURES]
-    assert "" not in FIGURES
-
-
 def test_a_suite_that_several_figures_share_is_run_once() -> None:
-    suites = suites_of(["throughput-clients", "response-clients", "unloaded-latency"])
+    suites = suites_of(["throughput_by_clients", "latency_by_clients", "latency_without_load"])
     assert suites == ["srds12_unloaded", "srds12_clients"]
 
 

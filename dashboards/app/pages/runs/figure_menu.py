@@ -20,7 +20,7 @@ from dashboards.app.pages.runs.filters import SweptValues, Where
 from dashboards.app.pages.runs_state import LOGARITHMIC, METRICS, RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.export.recipe import Recipe, folder_names
-from dashboards.figures.catalogue import CATALOGUE, current_name
+from dashboards.figures.catalogue import CATALOGUE
 from dashboards.figures.drawing.curves import varies
 from dashboards.figures.drawing.view import View
 from dashboards.figures.scatter import LATENCY, label_by_folder, short_names
@@ -116,9 +116,8 @@ def can_draw(name: str, points: pd.DataFrame) -> bool:
 
 def select_figure(state: RunsState, points: pd.DataFrame) -> str:
     """Return the name of the chosen figure or, if it cannot be drawn, of a suitable one."""
-    chosen = current_name(state.figure, [CUSTOM])
-    if chosen in CATALOGUE and can_draw(chosen, points):
-        return chosen
+    if state.figure in CATALOGUE and can_draw(state.figure, points):
+        return state.figure
     # The search always ends, because `CUSTOM` is an overview.
     overviews = (name for name in CATALOGUE if _is_overview(name) and can_draw(name, points))
     return next(
@@ -134,7 +133,7 @@ def figure_type_of(chosen: Selection) -> str:
     """
     name = select_figure(chosen.state, chosen.all_points)
     entry = CATALOGUE[name]
-    is_chosen = name == current_name(chosen.state.figure, [CUSTOM])
+    is_chosen = name == chosen.state.figure
     if is_chosen and entry.takes_view and entry.takes_points and chosen.is_by_settings:
         return name
     name = select_figure(chosen.state, chosen.points)

@@ -125,12 +125,6 @@ def test_an_unavailable_figure_is_replaced_by_one_that_applies(results: ResultIn
     )
 
 
-def test_an_old_link_shows_the_same_figure(results: ResultIndex) -> None:
-    points = results.points(["clients"])
-    for old, name in (("percentiles", "latency_by_clients"), ("hosts", "usage_of_hosts")):
-        assert select_figure(RunsState.from_query(f"?figure={old}"), points) == name
-
-
 def test_a_setting_without_panels_has_a_printed_value_and_a_selector(results: ResultIndex) -> None:
     state = RunsState(("grid",), "throughput_by_clients", where=("window=5",))
     shown = selection_view.parts(select_all(results, state))
