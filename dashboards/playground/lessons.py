@@ -8,9 +8,7 @@ is in seconds. "cut" disconnects a host, "heal" reconnects all, and "suspect rep
 replica suspect the leader, so that it tries to lead. `requests` says when a host receives a
 request. In the comments, A and B are the values that these requests become.
 
-Readers share plays as links, which hold the key of a lesson and its script. A link from an earlier
-release must still show the same play, even if the lesson has changed since. `Lesson.added` and
-`Lesson.renumbered` serve that purpose.
+Readers share plays as links, which hold the key of a lesson and its script.
 """
 
 from collections.abc import Mapping
@@ -21,7 +19,7 @@ class Lesson(NamedTuple):
     """A question, and a script to begin with."""
 
     key: str
-    """The lesson's name in links. Some keys are numbers, and must stay so for old links."""
+    """The lesson's name in links. A number is only a name, not the lesson's position."""
     name: str
     """The short name in the list of lessons."""
     title: str
@@ -34,17 +32,6 @@ class Lesson(NamedTuple):
     """The heading under which the lesson is listed."""
     for_hosts: Mapping[str, Mapping[str, Any]] = {}
     """Overrides of the script's settings, by the host count that a reader chooses."""
-    added: tuple[str, ...] = ()
-    """Settings that were added to the script after a release.
-
-    A link of that release lacks them. They are not filled in, so that it shows the same play.
-    """
-    renumbered: Mapping[str, Mapping[str, Any]] = {}
-    """Settings that repair old links, by the value of `lose` in such a link.
-
-    The setting `lose` lists the numbers of the messages that the network drops. If a release
-    renumbers the messages, these settings show the play that the link once showed.
-    """
 
 
 _JPAXOS = {"protocols": "jpaxos"}
@@ -134,7 +121,6 @@ _PAXOS_LESSONS = (
         "A ballot is a number that belongs to one host. To lead, a host picks a higher one, and "
         "asks the others to promise that they will reject all lower ones: phase 1.",
         {**_JPAXOS, "duration_ms": 90, "faults": "0.012 kill host 0; 0.06 restart host 0"},
-        added=("protocols",),
     ),
     Lesson(
         "survivor",
@@ -157,7 +143,6 @@ _PAXOS_LESSONS = (
             "faults": "0.5ms cut host 0; 55ms heal",
             "requests": "0ms host 0, 47ms host 1",
         },
-        added=("requests",),
     ),
     Lesson(
         "highest-ballot",
@@ -259,13 +244,6 @@ _RAFT_LESSONS = (
             # (d) Host 0 crashes before its own entry has spread. Host 4 returns and wins term 5.
             "33.5ms kill host 0; 34ms restart host 4; 38ms suspect replica 4",
         ),
-        added=("requests", "small_repairs"),
-        renumbered={
-            "raft 325, raft 327, raft 328, raft 329": {
-                "lose": "raft 329, raft 331",
-                "small_repairs": True,
-            }
-        },
     ),
     Lesson(
         "figure-8e",

@@ -32,12 +32,9 @@ function scriptOf(lesson, hosts) {
 export function linkedScript(lesson, settings) {
     if (settings.lose || settings.delay) {
         // Numbers of messages depend on all settings, so the link has them all.
-        return { ...settings, ...lesson.renumbered[settings.lose] };
+        return settings;
     }
-    // A link with a duration repeats the script of its lesson, as that was at the time.
-    const added = settings.duration_ms ? lesson.added : [];
-    const others = Object.entries(scriptOf(lesson, settings.hosts)).filter(([key]) => !added.includes(key));
-    return { ...Object.fromEntries(others), ...settings };
+    return { ...scriptOf(lesson, settings.hosts), ...settings };
 }
 
 // Add faults at a time, such as "kill host 0".

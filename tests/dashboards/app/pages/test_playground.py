@@ -258,8 +258,8 @@ def test_a_picture_for_slides_has_the_size_of_a_screen(site: Site, tmp_path: Pat
     assert int.from_bytes(header[16:20]) > 1920
 
 
-def test_a_released_link_loses_the_same_message_as_before(site: Site) -> None:
-    """Released links have every setting of their release, but no later ones."""
+def test_a_link_that_loses_a_message_gets_no_settings_from_its_lesson(site: Site) -> None:
+    """Another setting would change the numbers of the messages."""
     query = {"clients": "1", "leader": "1", "duration_ms": "4", "one_request": "true"}
     page = open_page(site, lesson="1", **query, lose="jpaxos 70", t="1")
     expect(page.get_by_label("Hosts")).to_have_value("3")

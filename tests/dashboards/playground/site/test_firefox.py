@@ -17,7 +17,7 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from tests.dashboards.playground.released_links import TO_CODE
+from tests.dashboards.playground.site.code_link import TO_CODE
 from tests.support.pages.playground import OUT_OF_SIGHT, PICTURE_SHARE
 from tests.support.static_site import QuietHandler, served
 

@@ -13,7 +13,7 @@ from playwright.sync_api import Browser, BrowserContext, Page, expect
 
 from dashboards.playground.lessons import LESSONS
 from experiments.extras.teaching.play_requests import FILES
-from tests.dashboards.playground.released_links import TO_CODE
+from tests.dashboards.playground.site.code_link import TO_CODE
 from tests.experiments.extras.teaching.exercises.solutions import solution
 from tests.support.polling import wait_until
 from tests.support.static_site import QuietHandler, served
@@ -294,7 +294,7 @@ def test_a_check_has_a_link_even_if_a_play_ends_meanwhile(page: Page) -> None:
 
 
 @pytest.mark.long
-def test_a_released_link_to_code_repeats_its_check(page: Page, address: str) -> None:
+def test_a_link_to_code_repeats_its_check(page: Page, address: str) -> None:
     page.goto(address + TO_CODE)
     expect(page.locator("#editor .file")).to_have_value("small_quorum")
     expect(page.locator("#playground h1")).to_contain_text("fails")
