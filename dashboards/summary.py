@@ -1,7 +1,6 @@
 """`Findings`: the comparison table of a suite as a few texts, for programs."""
 
 from collections.abc import Mapping, Sequence
-from pathlib import Path
 from typing import Any, NamedTuple
 
 import pandas as pd
@@ -61,11 +60,6 @@ class Findings(NamedTuple):
         """Return the texts, one per line."""
         facts = [f"- {fact.title}: {fact.value}. {fact.text}".strip() for fact in self.facts]
         return "\n".join(filter(None, [self.sentence, self.reason, *facts, self.conditions]))
-
-
-def find(runs: pd.DataFrame, points: pd.DataFrame, folder: Path | None = None) -> Findings:
-    """Return the findings of the `Sweep` of one suite. `points` are those of the runs."""
-    return findings_of(Sweep(runs, folder, points))
 
 
 def findings_of(sweep: Sweep) -> Findings:

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 
 from paxoscope import _own_packages as _own_packages
 from paxoscope import _uncaught as _uncaught
-from experiments import errors as errors  # Earlier releases had the errors only here.
 
 if TYPE_CHECKING:
     from actors.checker.scenarios import Case as Case

@@ -41,5 +41,4 @@ def _refuse_other(package: str, found: ModuleSpec | None) -> None:
 for _name in _PACKAGES:
     if _name in sys.modules:
         _refuse_other(_name, sys.modules[_name].__spec__)
-# Not first: the finder of old names must come before it, or a moved module is loaded twice.
-sys.meta_path.insert(sys.meta_path.index(PathFinder), _OwnPackages)
+sys.meta_path.insert(0, _OwnPackages)

@@ -135,10 +135,6 @@ def test_type_checkers_see_the_names_that_programs_get() -> None:
     assert typed == {name: getattr(paxoscope, name) for name in paxoscope.__all__}
 
 
-def test_programs_of_earlier_releases_find_the_errors_in_their_module() -> None:
-    assert paxoscope.errors.InputError is paxoscope.InputError
-
-
 def test_every_error_that_a_program_may_catch_is_exported() -> None:
     exported = [getattr(paxoscope, name) for name in paxoscope.__all__]
     kinds = errors.OneLine.__subclasses__()

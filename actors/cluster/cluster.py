@@ -33,7 +33,7 @@ from actors.cluster.placement import DEFAULT_PLACEMENT, PlacementConfig
 from actors.cluster.run_actors import LoadActor, RunActor
 from actors.cluster.slow_hosts import SetNodeSpeeds, SlowHosts, refuse_real_speeds
 from actors.cluster.telemetry import POLL_INTERVAL_S, LiveMetrics
-from actors.faults.schedule import LOAD_HAS_ENDED, FaultSchedule
+from actors.faults.schedule import LOAD_HAS_ENDED, EventRow, FaultSchedule
 from actors.faults.tolerance import NEVER_RECOVERED, excess_of_crashes
 from actors.host_limits.queue_overflow import queue_conflict
 from actors.host_limits.timeouts import timeout_conflict
@@ -53,7 +53,7 @@ from actors.protocols.verdict.safety_check import (
     most_advanced,
 )
 from actors.runtime.machine import CpuInterval, background_cpu_share, cpu_used
-from actors.runtime.metrics import EnoughRule, EventRow, MetricsTable, RunMetrics, end_of_bin_s
+from actors.runtime.metrics import EnoughRule, MetricsTable, RunMetrics, end_of_bin_s
 from actors.runtime.tracing.raw_trace import RawTrace
 from actors.services.registry import SERVICES
 

@@ -20,11 +20,17 @@ from actors.cluster.actor_lifecycle import ActorLifecycle
 from actors.cluster.node_actors import Link, NodeActor, ReplicaActor
 from actors.cluster.slow_hosts import SlowHosts
 from actors.faults.injector import Injector
-from actors.faults.schedule import LOAD_HAS_ENDED, Action, FaultSchedule, ScheduledFault, Target
+from actors.faults.schedule import (
+    LOAD_HAS_ENDED,
+    Action,
+    EventRow,
+    FaultSchedule,
+    ScheduledFault,
+    Target,
+)
 from actors.protocols.config import Config
 from actors.protocols.speeds import Slowdown
 from actors.protocols.types import NodeId
-from actors.runtime.metrics import EventRow
 from actors.systems.registry import find_protocol
 from actors.transport.remote_methods import ActorMethod, P, T
 from actors.transport.transport import DROP

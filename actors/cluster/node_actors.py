@@ -31,6 +31,7 @@ from actors.cluster.topology import addresses, peers_of
 from actors.host_limits.actor_limits import ActorLimits
 from actors.host_limits.limited_runner import LimitedNodeRunner
 from actors.host_limits.resource_budget import HostResources
+from actors.operating_system import clock_id
 from actors.protocols.clients.answer_log import Answers, Rows
 from actors.protocols.clients.client_pool import ClientPool
 from actors.protocols.clients.latency_histogram import LatencyTable
@@ -53,7 +54,6 @@ from actors.protocols.types import NodeId, ReplicaId, View, is_host_local
 from actors.protocols.verdict.safety_check import ExecutionSummary
 from actors.runtime.host_meter import HostMeter
 from actors.runtime.journal import RecordFile
-from actors.runtime.machine import clock_id
 from actors.runtime.node_runner import NodeRunner
 from actors.runtime.shared_numbers import BUDGET_SUFFIX
 from actors.runtime.soft_quota import SoftQuota

@@ -13,9 +13,9 @@ from typing import NamedTuple
 import numpy as np
 
 from actors.cluster.demand import Place
+from actors.faults.schedule import EventRow
 from actors.protocols.clients.latency_histogram import Counts
 from actors.protocols.types import NodeId, ReplicaId
-from actors.runtime.metrics import EventRow
 
 POLL_INTERVAL_S = 0.4
 

@@ -1,1 +1,1 @@
-"""Loads users' own code, and keeps code for earlier releases working."""
+"""Loads users' own code."""

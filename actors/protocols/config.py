@@ -234,8 +234,6 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
         """Whether the host has any limit."""
         return bool(self.network_delay_ms) or self.has_costs
 
-    is_limited = is_modelled  # Its name up to 0.7.0, which users' protocols may read.
-
     @property
     def has_costs(self) -> bool:
         """Whether a link, the CPU or the disk of the host takes time."""

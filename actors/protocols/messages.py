@@ -182,10 +182,6 @@ class AppendEntries(Message, frozen=True, tag=19):
         return self.entries[-1] if self.entries else b""
 
 
-Append = AppendEntries
-"""The name of `AppendEntries` in protocols of earlier releases."""
-
-
 class AppendOk(Message, frozen=True, tag=70):
     """`AppendEntries` has succeeded: the logs match up to `match_index`."""
 

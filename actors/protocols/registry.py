@@ -108,9 +108,8 @@ class Protocol(NamedTuple):
     Nodes are created with the journal records of their previous incarnations. If hosts have
     coordinators, the coordinators receive client requests.
 
-    The fields `clients`, `specification` and `disseminates` may be None, since protocols that were
-    written for earlier releases do not set them. To read them, use `clients_go_to`,
-    `specification_of` and `orders_ids`, which fill in the defaults.
+    The fields `clients`, `specification` and `disseminates` are None by default. To read them, use
+    `clients_go_to`, `specification_of` and `orders_ids`, which derive a missing value.
 
     Example:
         >>> from paxoscope.protocol import JPaxosReplica, Protocol

@@ -1,7 +1,6 @@
 """What a replica tells the checker, the simulator and a run on Ray about itself."""
 
-from functools import cached_property
-from typing import Any, NamedTuple, cast
+from typing import Any, NamedTuple
 
 from actors.protocols.types import ReplicaId, View
 
@@ -43,23 +42,15 @@ class Status(NamedTuple):
 
 
 def status_of(replica: Any) -> Status:
-    """Return the status of a replica.
-
-    One that was written for an earlier release has no such method, or uses its name for something
-    else. Its replicated log, `ordering`, answers for it.
-    """
+    """Return the status of a replica. Raise TypeError if a user's replica reports none."""
     status = replica.status() if callable(getattr(replica, "status", None)) else None
-    if isinstance(status, Status):
-        return status
-    if not hasattr(replica, "ordering"):
+    if not isinstance(status, Status):
         raise TypeError(f"{type(replica).__name__} must define `status`, which returns a Status")
-    return cast(Status, replica.ordering.status())
+    return status
 
 
 def log_of(replica: object) -> Any:
-    """Return the `LeaderLog` of a replica, or None. It reveals more than the status."""
-    if isinstance(getattr(type(replica), "ordering", None), cached_property):
-        return vars(replica).get("ordering")  # `getattr` would make a `BasicReplica` create one.
+    """Return the `LeaderLog` of a replica, or None. The log reveals more than the status."""
     return getattr(replica, "ordering", None)
 
 

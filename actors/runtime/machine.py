@@ -14,9 +14,7 @@ from typing import NamedTuple
 
 import psutil
 
-from actors.operating_system import busy_and_idle_s
-from actors.operating_system import clock_id as clock_id  # noqa: PLC0414 - a released import path.
-from actors.operating_system import machine_id as machine_id  # noqa: PLC0414 - as above.
+from actors.operating_system import busy_and_idle_s, machine_id
 
 LINK_VARIABLE = "PAXOSCOPE_LINK_MBIT_S"
 """The rate of a Ray node's link, if its interface reports another.

@@ -17,7 +17,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from actors.faults.schedule import EventRow as EventRow  # noqa: PLC0414 - released here.
+from actors.faults.schedule import EventRow
 from actors.protocols.clients.latency_histogram import LatencyTable
 from actors.protocols.clients.operation_latency import OperationLatencies
 from actors.protocols.types import NodeId

@@ -11,10 +11,7 @@ import dash_mantine_components as dmc
 from dash import ALL, ClientsideFunction, Dash, Input, Output, State, dcc, html
 
 from dashboards.app import prefix
-from dashboards.app.figure_table import (  # Released programs import it from here.
-    figure_to_table as figure_to_table,  # noqa: PLC0414
-)
-from dashboards.app.figure_table import to_csv
+from dashboards.app.figure_table import figure_to_table, to_csv
 
 _ITEMS = {
     "link": "Copy link",

@@ -11,7 +11,7 @@ from pathlib import PurePosixPath
 import pandas as pd
 import plotly.graph_objects as go
 
-from dashboards.figures.drawing.builders import Axis as Axis  # noqa: PLC0414 # Released programs import it here.
+from dashboards.figures.drawing.builders import Axis
 from dashboards.figures.drawing.curves import LATENCIES
 from dashboards.figures.drawing.facets import Shown, lines, setting_axis
 from dashboards.figures.drawing.layout import AUTOMATIC, View, place_settings

@@ -15,7 +15,6 @@ from dashboards.export.tables import latex_with_notes
 from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.failures import Failure
 from dashboards.figures.selection.choices import further_figures, leading_map
-from dashboards.figures.selection.figures import draw as draw  # noqa: PLC0414 # Released programs use it.
 from dashboards.report import cards, first_screen, html
 from dashboards.report.cards import Card
 from dashboards.report.first_screen import FigureSlot

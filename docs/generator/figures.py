@@ -49,7 +49,7 @@ Each figure is a function from tables to a Plotly figure, in a module of `dashbo
 - `points` come from `results.points`, and `regions` from
   `experiments.analysis.regions.latency_by_region`.
 - `runs` are valid runs, `run` is one of their rows, and `trials` are all runs with faults.
-- `comparison` comes from `dashboards.findings.find`, `load` from `dashboards.findings.host_load`,
+- `comparison` comes from `results.findings.comparison`, `load` from `host_load.host_load`,
   and `table` from `transport_cost.cost_per_curve`.
 - The other tables come from `paxoscope.measurements`."""
 

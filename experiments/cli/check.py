@@ -39,9 +39,6 @@ _SEVERITY_PHRASES = {
     Severity.MEMORY: "Unbounded memory or work in",
 }
 
-Findings = CheckResult
-"""The name that programs for 0.1.0 use for `CheckResult`."""
-
 
 def parse_seeds(text: str) -> range:
     """Parse `A..B` or `A-B`, which include both ends, or a single seed. Raises InputError."""

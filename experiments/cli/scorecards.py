@@ -20,12 +20,12 @@ from experiments.extras.advice.answer import Advice
 from experiments.extras.calibration.calibration_file import ADVICE_FOLDER, Calibration
 from experiments.model.model_errors import FaultMeasure, Statistic, Validation, ValidationPoint
 from experiments.reproduction.claims import in_groups
+from experiments.reproduction.folder import Reproduction
 from experiments.reproduction.groups import Group, is_testable, remark_on
 from experiments.reproduction.headline import Headline, read_headline
 from experiments.reproduction.readings import Points
 from experiments.reproduction.real_hosts import peak_table
 from experiments.reproduction.real_hosts.place import place_of_reproduction
-from experiments.reproduction.reproduce import Reproduction
 from experiments.storage.reproduction_files import VERDICT_COLOURS, Score, read_scores
 from experiments.terminal import Terminal, numbers, titled_table, visible
 

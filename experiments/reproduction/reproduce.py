@@ -10,8 +10,7 @@ from msgspec.structs import replace
 
 from experiments.extras.checking import message_counts
 from experiments.reproduction.claims import CLAIMS, scorecard
-from experiments.reproduction.folder import Reproduction as Reproduction  # noqa: PLC0414 - released here.
-from experiments.reproduction.folder import lock_options, name_of, run_and_judge
+from experiments.reproduction.folder import Reproduction, lock_options, name_of, run_and_judge
 from experiments.reproduction.selection import wanted_figures
 from experiments.storage import reproduction_files as files
 from experiments.suite import Suite, evaluations, load_suite

@@ -16,7 +16,7 @@ from pathlib import Path
 import msgspec
 from msgspec import Struct
 
-from actors.runtime.metrics import EventRow
+from actors.faults.schedule import EventRow
 from experiments.storage.atomic_files import replace_file
 from experiments.storage.completeness import PROGRESS_FILE, UNFINISHED_FILE
 from experiments.storage.run_placement import Placement

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     )
     from experiments.suite.measured_suites import SUITES_OF_PEAKS
     from experiments.suite.overrides import selection
-    from experiments.suite.parsing import RUNS_MAX, built_in_suites, load_suite, parse
+    from experiments.suite.parsing import built_in_suites, load_suite, parse
     from experiments.suite.profile_file import Profile, is_own
     from experiments.suite.run_config import (
         BIN_S,

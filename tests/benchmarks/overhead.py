@@ -32,7 +32,7 @@ import uvloop
 from actors.cluster.cluster import Cluster
 from actors.protocols.clients.answer_log import ANSWER, AnswerLog, Answers
 from actors.protocols.config import WorkloadConfig
-from actors.protocols.verdict.run_verdict import check_answers
+from actors.protocols.verdict.run_verdict import histories_of
 from actors.services import kv
 from experiments.analysis.estimates.points import medians
 from experiments.metrics.run_metrics import run_metrics
@@ -109,8 +109,9 @@ def check_s(requests: int, writes: Literal["put", "mixed"]) -> float:
     commands = workload.commands(rows["client"].copy(), rows["sequence"].copy())
     rows["reply"] = kv.KvService().execute(commands).prefixes(rows["reply"].shape[1])
     began_s = time.process_time()
-    found = check_answers(workload, [[Answers(rows, requests)]], requests)
-    assert not found[0], found
+    served = np.array([requests], np.uint32)
+    verdict = histories_of([], served, workload, [[Answers(rows, requests)]]).judge()
+    assert verdict.safety == "ok", verdict
     return time.process_time() - began_s
 
 

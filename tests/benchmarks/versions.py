@@ -26,13 +26,11 @@ from pathlib import Path
 import numpy as np
 import pandas as pd
 import uvloop
-
-# Workers run this file in older checkouts too, so these two use their old paths.
-from experiments.results.metrics.run_metrics import run_metrics  # type: ignore[import-not-found]
-from experiments.results.statistics import student_t_975  # type: ignore[import-not-found]
 from msgspec.structs import replace
 
 from actors.protocols.types import NodeId
+from experiments.metrics.run_metrics import run_metrics
+from experiments.metrics.student_t import student_t_975
 from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.suite import load_suite

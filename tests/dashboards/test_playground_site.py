@@ -118,7 +118,7 @@ def test_the_modules_of_a_site_need_no_others(tmp_path: Path) -> None:
     code = (
         "import sys\n"
         "sys.modules['psutil'] = None\n"
-        "import experiments.analysis.exercises.paxos\n"  # As the code in released links does.
+        "import experiments.extras.teaching.exercises.paxos\n"
         "from experiments.extras.teaching.play_requests import answer_plays\n"
         "assert 'safety' in answer_plays('protocols=spaxos')\n"
         "import paxoscope.protocol\n"

@@ -16,8 +16,6 @@ from actors.cluster.errors import ClusterError
 from actors.cluster.external_systems.process import HostProcess
 from actors.host_limits.profiles import TCP_HEADER_BYTES
 from actors.operating_system import TcpCounts, socket_ids, tcp_connections
-from actors.runtime.host_meter import Interface as Interface  # noqa: PLC0414 - released here.
-from actors.runtime.host_meter import host_cores as host_cores  # noqa: PLC0414 - as above.
 
 TESTBED_VARIABLE = "PAXOSCOPE_TESTBED"
 """Set on a test bed, where each host has a network namespace and so a firewall of its own."""

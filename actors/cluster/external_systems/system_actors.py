@@ -25,6 +25,7 @@ from actors.cluster.external_systems.process import HostProcess
 from actors.cluster.external_systems.supervisor import NO_ANSWER, Supervisor
 from actors.cluster.node_actors import ClientResults, Link
 from actors.cluster.run_actors import LoadActor, RunActor
+from actors.operating_system import clock_id
 from actors.protocols.clients.answer_log import NO_ANSWERS, Rows
 from actors.protocols.clients.latency_histogram import LatencyTable
 from actors.protocols.clients.operation_latency import operation_latencies
@@ -34,7 +35,7 @@ from actors.protocols.request_batch import U32
 from actors.protocols.types import NodeId, ReplicaId, View, format_error
 from actors.protocols.verdict.history_verdict import History
 from actors.runtime.host_meter import HostMeter
-from actors.runtime.machine import CpuUsed, clock_id
+from actors.runtime.machine import CpuUsed
 from actors.services.registry import SERVICES
 from actors.systems.registry import SYSTEMS, NotInstalledError, installed_version, refusal
 from actors.systems.system import Deployment, Host

@@ -3,7 +3,6 @@
 from collections import deque
 from collections.abc import Sequence
 
-from actors.plugins.idle_log import BackwardCompatible
 from actors.protocols.config import Config
 from actors.protocols.display import Slot
 from actors.protocols.execution.client_sessions import ClientSessions
@@ -15,7 +14,7 @@ from actors.protocols.messages import Message, Reads, Requests
 from actors.protocols.milestones import BATCHED, DECIDED, Tracer
 from actors.protocols.node import Effect, EffectBuffer
 from actors.protocols.registry import LEADER, protocol_of, quorums_of
-from actors.protocols.status import Status, status_of
+from actors.protocols.status import Status
 from actors.protocols.types import (
     NodeId,
     RemoteProtocolError,
@@ -73,7 +72,7 @@ class LogReplica:
         return {**self.ordering.counts(), **self.executor.counts()}
 
 
-class BasicReplica(BackwardCompatible):
+class BasicReplica:
     """A replica that serves clients and executes batches. A protocol orders them.
 
     It passes each batch of new requests to `replicate`. A protocol defines that, and handles its
@@ -88,7 +87,6 @@ class BasicReplica(BackwardCompatible):
     ) -> None:
         if records and config.crash_model == "crash_stop":
             raise RestartError("a replica cannot restart with crash_model = crash_stop")
-        super().__init__(me, config, records)
         self.me = me
         """This replica's id, from 0."""
         self.others = other_replicas(me, config.replicas)
@@ -99,7 +97,7 @@ class BasicReplica(BackwardCompatible):
         """The quorums that the protocol declares."""
         self.executor = Executor(service, config.clients)
         protocol = protocol_of(config)
-        # Two underscores, because protocols of earlier releases may use any other name.
+        # Two underscores, so that a subclass may use any other name.
         self.__leader = None if protocol and protocol.clients_go_to != "leader" else LEADER
         self.__no_ops = 0
         self.__last_executed: deque[bytes] = deque(maxlen=16)  # For the playground.
@@ -173,22 +171,17 @@ class BasicReplica(BackwardCompatible):
 
     def gauges(self) -> dict[str, float]:
         """Return who leads, and the number of pending requests."""
-        return {**self.__status.gauges(), "pending_requests": self._sessions.pending}
+        return {**self.status().gauges(), "pending_requests": self._sessions.pending}
 
     def counts(self) -> dict[str, float]:
         """Return the numbers of admitted, answered and executed requests."""
-        decided = {"instances_decided": self.__status.decided}
+        decided = {"instances_decided": self.status().decided}
         return {**self._sessions.counts(), **decided, **self.executor.counts()}
 
     @property
     def __next_number(self) -> int:
         """The number of the batch to execute next."""
         return self.executor.batches + self.__no_ops
-
-    @property
-    def __status(self) -> Status:
-        """The result of `status`, even if a protocol uses that name for something else."""
-        return status_of(self)
 
 
 FixedLeaderReplica = BasicReplica

@@ -17,10 +17,10 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from actors.protocols.execution.accesses import INITIAL, NOTHING, Accesses, Numbers
+from actors.protocols.execution.accesses import INITIAL, NOTHING, Numbers
 from actors.protocols.verdict import search
 from actors.protocols.verdict.missed_writes import missed_write
-from actors.protocols.verdict.operations import Operations, Places, Times, Violation, Wording
+from actors.protocols.verdict.operations import Operations, Places, Times, Violation
 from actors.protocols.verdict.refutation import refute
 
 FIRST_STEPS_PER_OPERATION = 50
@@ -55,22 +55,6 @@ def decide(operations: Operations, *, repeats_values: bool, is_complete: bool = 
 def can_search(operations: Operations, *, is_complete: bool) -> bool:
     """Return whether a search is possible. It needs all operations, timed by a single clock."""
     return is_complete and bool(np.isfinite(operations.sent_s).all())
-
-
-def find_violation(
-    accesses: Accesses, sent_s: Times, replied_s: Times, *, is_complete: bool = True
-) -> str:
-    """Return why no order explains some replies, or "" if the check finds no violation.
-
-    Programs that were written for release 0.1.0 call this.
-    """
-    nobody = np.zeros(len(sent_s), np.int64)
-    nothing = np.full(len(sent_s), NOTHING, np.uint64)
-    operations = Operations(*accesses[:3], nothing, sent_s, replied_s, nobody, nobody)
-    violation, _ = decide(
-        operations, repeats_values=accesses.repeats_values, is_complete=is_complete
-    )
-    return Wording().reason(violation, operations) if violation else ""
 
 
 def _by_search(operations: Operations) -> Decision:

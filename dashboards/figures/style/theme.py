@@ -306,10 +306,9 @@ def plot(
     description: str,
     caption: str = "",
     applies_to: AppliesTo = _never,
-    suits: AppliesTo | None = None,
 ) -> Callable[[Callable[P, go.Figure]], FigureType[P]]:
-    """Return a decorator that makes a `FigureType`. `suits` is the old name of `applies_to`."""
-    return lambda draw: FigureType(draw, title, description, caption, suits or applies_to)
+    """Return a decorator that makes a `FigureType`."""
+    return lambda draw: FigureType(draw, title, description, caption, applies_to)
 
 
 def has_error_bars(figure: go.Figure) -> bool:

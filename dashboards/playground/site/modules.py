@@ -14,15 +14,8 @@ from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
 
-_ENTRIES = (
-    "experiments.extras.teaching.play_requests",
-    "paxoscope.protocol",
-    "experiments.analysis",
-)
-"""The modules that the page, and the code that a reader writes in it, import directly.
-
-Code in old links imports `experiments.analysis.exercises`, an alias that needs its parent package.
-"""
+_ENTRIES = ("experiments.extras.teaching.play_requests", "paxoscope.protocol")
+"""The modules that the page, and the code that a reader writes in it, import directly."""
 _FOUND_BY_NAME = (
     "actors.protocols",
     "actors.services",
@@ -30,8 +23,6 @@ _FOUND_BY_NAME = (
 )
 """Packages whose modules are imported by their names, not by a statement."""
 _OUR_PACKAGES = ("actors", "experiments", "paxoscope")
-_OLD_NAMES = "actors/plugins/old_names.txt"
-"""The only data file that those modules read."""
 _ROOT = Path(__file__).parents[3]
 
 
@@ -42,7 +33,7 @@ def archive() -> bytes:
     """
     content = io.BytesIO()
     with tarfile.open(fileobj=content, mode="w:xz") as packed:
-        for path in sorted([*needed().values(), _ROOT / _OLD_NAMES]):
+        for path in sorted(needed().values()):
             source = path.read_bytes()
             # A new entry has neither the time nor the owner of the file, which would vary.
             entry = tarfile.TarInfo(path.relative_to(_ROOT).as_posix())

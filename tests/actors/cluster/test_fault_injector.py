@@ -10,10 +10,9 @@ from actors.cluster import fault_injector
 from actors.cluster.actor_group import ActorGroup, Member
 from actors.cluster.fault_injector import LOAD_HAS_ENDED, FaultInjector
 from actors.cluster.slow_hosts import SlowHosts, refuse_real_speeds
-from actors.faults.schedule import FaultSchedule, parse
+from actors.faults.schedule import EventRow, FaultSchedule, parse
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.types import NodeId
-from actors.runtime.metrics import EventRow
 from actors.transport.transport import DROP, TransportAddress
 from tests.support.fake_actors import Actor
 from tests.support.virtual_clock import TIME_OF_LOOP, run_in_virtual_time

@@ -6,7 +6,7 @@ from actors.checker.scenarios import SCENARIOS, Case, run_case, set_up
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.jpaxos.replica import JPaxosReplica
 from actors.protocols.jpaxos.unreplicated import StandaloneServer
-from actors.protocols.status import Status, log_of, status_of
+from actors.protocols.status import log_of, status_of
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.suite.run_config import RunConfig
 from tests.actors.protocols.manual_network import Echo
@@ -66,10 +66,11 @@ def test_a_run_measures_a_replica_without_gauges_and_counts(
     assert (run.outcome, run.safety) == ("ok", "ok")
 
 
-def test_the_log_answers_for_a_replica_that_has_a_status_of_its_own() -> None:
+def test_a_replica_that_uses_the_name_status_otherwise_is_told_so() -> None:
     replica = JPaxosReplica(1, WorkloadConfig(), Echo())
     vars(replica)["status"] = "normal"  # As in Viewstamped Replication.
-    assert status_of(replica) == Status(leader=0)
+    with pytest.raises(TypeError, match="JPaxosReplica must define `status`"):
+        status_of(replica)
 
 
 def test_a_replica_without_a_status_is_told_so() -> None:

@@ -7,12 +7,11 @@ import sys
 import psutil
 import pytest
 
-from actors.operating_system import ResidentMemory
+from actors.operating_system import ResidentMemory, clock_id
 from actors.runtime.machine import (
     CpuInterval,
     CpuUsed,
     background_cpu_share,
-    clock_id,
     cpu_used,
     machine_id,
 )
@@ -71,7 +70,7 @@ def test_a_machine_is_at_least_as_busy_as_a_process_on_it() -> None:
 
 @pytest.mark.system
 def test_hosts_of_one_machine_may_have_clocks_of_their_own() -> None:
-    program = "from actors.runtime.machine import *; print([machine_id(), clock_id()])"
+    program = "from actors.operating_system import *; print([machine_id(), clock_id()])"
     command = [sys.executable, "-c", program]
     ahead = ["unshare", "--time", "--monotonic=100000", "--fork"]
     shown = subprocess.run([*ahead, *command], capture_output=True, text=True, check=False)

@@ -4,7 +4,7 @@ import msgspec
 from hypothesis import strategies as st
 
 from actors.protocols.mencius.messages import AcceptedNoOps, Range
-from actors.protocols.messages import SHARED_MESSAGES, Accepted, Append, Propose
+from actors.protocols.messages import SHARED_MESSAGES, Accepted, AppendEntries, Propose
 from actors.protocols.registry import PROTOCOLS
 
 integers = st.integers(-(1 << 63), (1 << 64) - 1)
@@ -30,7 +30,7 @@ of_type[list[Accepted]] = st.lists(struct(Accepted))
 of_type[list[AcceptedNoOps]] = st.lists(struct(AcceptedNoOps))
 of_type[list[Range]] = st.lists(st.tuples(integers, integers))
 of_type[Propose] = struct(Propose)
-of_type[Append] = struct(Append)
+of_type[AppendEntries] = struct(AppendEntries)
 
 OWN_MESSAGES = sorted(
     {kind for protocol in PROTOCOLS.built_in().values() for kind in protocol.messages},

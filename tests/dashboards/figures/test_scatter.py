@@ -1,6 +1,7 @@
 import pandas as pd
 
-from dashboards.figures.scatter import Axis, label_by_folder, scatter_plot, short_names
+from dashboards.figures.drawing.builders import Axis
+from dashboards.figures.scatter import label_by_folder, scatter_plot, short_names
 from experiments.analysis.estimates.points import aggregate_repeats
 from tests.support.results.result_set import runs_of
 

@@ -27,8 +27,8 @@ from dashboards.figures.style import theme
 from dashboards.figures.throughput import throughput_by_clients, throughput_by_workload
 from dashboards.figures.time_series.faults import runs_with_faults
 from dashboards.figures.tuning import best_settings, readers, reads_and_writes
-from dashboards.summary import find
-from experiments.analysis.estimates.points import aggregate_repeats
+from dashboards.summary import findings_of
+from experiments.analysis.sweep import Sweep
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.runner.sweep import run_all
 from experiments.storage import store
@@ -103,7 +103,7 @@ def test_the_table_compares_the_message_delays_of_protocols(tmp_path: Path) -> N
     """S-Paxos needs six: a majority stores a batch before it is proposed."""
     folder = simulated(tmp_path, {"protocol": ["jpaxos", "spaxos"]})
     runs = store.read_runs(folder)
-    found = find(runs, aggregate_repeats(runs), folder)
+    found = findings_of(Sweep(runs, folder))
     assert [point["latency_ms_mean"] for point in found.points] == near(JPAXOS_MS, 6 * DELAY_MS)
     assert found.comparison is not None
     rates = {trace.name: trace.y[0] for trace in with_data(headline.throughput(found.comparison))}
@@ -138,7 +138,7 @@ def test_the_headline_shows_the_utilization_of_each_host(tmp_path: Path) -> None
     limits = {"egress_mbit_s": 1_000.0, "request_bytes": 10_000, "clients": 5}
     folder = simulated(tmp_path, {"protocol": ["jpaxos", "spaxos"]}, **limits)
     runs = store.read_runs(folder)
-    found = find(runs, aggregate_repeats(runs), folder)
+    found = findings_of(Sweep(runs, folder))
     assert found.comparison is not None
     load = host_load(compared_runs(runs, found.comparison), store.counters(folder))
     shares = load.hosts.set_index(["protocol", "leads"])["used"]

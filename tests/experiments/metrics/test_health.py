@@ -7,9 +7,9 @@ import numpy as np
 import pandas as pd
 import pytest
 
-from dashboards.summary import find
+from dashboards.summary import findings_of
 from experiments.analysis.estimates.estimate import Estimate
-from experiments.analysis.estimates.points import aggregate_repeats
+from experiments.analysis.sweep import Sweep
 from experiments.analysis.warnings.result_checks import check_results
 from experiments.metrics import health
 from experiments.metrics.run_result import RunResult
@@ -35,7 +35,7 @@ def _row(config: RunConfig, result: RunResult | None = None) -> dict[str, Any]:
 
 def _sentence(*rows: dict[str, Any]) -> str:
     runs = pd.DataFrame(rows)
-    return repr(find(runs, aggregate_repeats(runs)))
+    return repr(findings_of(Sweep(runs)))
 
 
 def _real(writes: np.ndarray, errors: np.ndarray, received: tuple[int, ...] = ()) -> RunResult:

@@ -11,7 +11,6 @@ from numpy.typing import NDArray
 
 from actors.faults import schedule
 from actors.protocols.clients import latency_histogram
-from experiments.analysis import released_statistics
 from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.points import METRICS, aggregate_repeats, medians
 from experiments.analysis.estimates.ratio import times_of
@@ -784,12 +783,6 @@ def test_latency_by_region_of_a_simulation_without_randomness_has_no_noise() -> 
     latency = _latency((0, 2, MILLISECOND, 1)).assign(run_id="a")
     found = latency_by_region(runs.assign(warmup_s=0.2, duration_s=0.3), timeline, latency)
     assert found["noise_share"].tolist() == [0.0]
-
-
-def test_the_released_half_interval_function_still_works() -> None:
-    point = {"throughput_rps": 10.0, "throughput_rps_low": 9.0, "throughput_rps_high": 13.0}
-    assert released_statistics.half_interval(point, "throughput_rps") == 3.0
-    assert math.isnan(released_statistics.half_interval({"throughput_rps": 10.0}, "throughput_rps"))
 
 
 def test_the_noise_of_arrivals_is_no_recovery() -> None:

@@ -16,7 +16,7 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 from markdown_it import MarkdownIt
 
-from dashboards.app.export import figure_to_table, to_csv
+from dashboards.app.figure_table import figure_to_table, to_csv
 from dashboards.export.tables import to_latex, to_markdown
 from dashboards.figures.drawing.layout import View
 from dashboards.figures.latency import latency_by_region

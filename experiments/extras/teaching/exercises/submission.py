@@ -24,7 +24,6 @@ from importlib.util import decode_source
 from types import ModuleType
 from typing import NamedTuple
 
-from actors.plugins.old_imports import new_name
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.types import format_error
 from experiments.extras.teaching.exercises.catalogue import Exercise
@@ -127,8 +126,7 @@ def _forbidden_uses(node: ast.AST, allowed_modules: Collection[str]) -> Iterator
                 alias.name for alias in names if alias.name not in _ALLOWED_STANDARD_MODULES
             )
         case ast.ImportFrom(module, names):
-            current_name = new_name(module or "") or module  # The module may have been renamed.
-            if current_name not in allowed_modules:
+            if module not in allowed_modules:
                 yield module or "relative imports"
             yield from (
                 alias.name for alias in names if alias.name in _FORBIDDEN_NAMES or alias.name == "*"

@@ -283,9 +283,9 @@ PROTOCOL = RAFT._replace(name="own", quorums=Grid)
 """
 
 WITHOUT_ANSWERS = """
-from actors.protocols.messages import Append, PreVote, PreVoteOk, RequestVote
+from actors.protocols.messages import AppendEntries, PreVote, PreVoteOk, RequestVote
 from actors.protocols.raft.replica import PROTOCOL as RAFT
-PROTOCOL = RAFT._replace(name="own", messages=(Append, PreVote, PreVoteOk, RequestVote))
+PROTOCOL = RAFT._replace(name="own", messages=(AppendEntries, PreVote, PreVoteOk, RequestVote))
 """
 
 

@@ -8,8 +8,9 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from actors.protocols.execution.accesses import INITIAL, NOTHING, Accesses
-from actors.protocols.verdict.linearizability import find_violation
+from actors.protocols.execution.accesses import INITIAL, NOTHING
+from actors.protocols.verdict.linearizability import decide
+from actors.protocols.verdict.operations import Operations, Wording
 
 
 class Access(NamedTuple):
@@ -24,9 +25,13 @@ class Access(NamedTuple):
 
 def _violation(*accesses: Access, is_complete: bool = True, repeats_values: bool = False) -> str:
     sent_s, replied_s, written, read, keys = zip(*accesses, strict=True)
-    numbers = (np.array(column, np.uint64) for column in (keys, written, read))
+    columns = keys, written, read, [NOTHING] * len(accesses)
+    numbers = (np.array(column, np.uint64) for column in columns)
     times = np.array(sent_s, np.float64), np.array(replied_s, np.float64)
-    return find_violation(Accesses(*numbers, repeats_values), *times, is_complete=is_complete)
+    nobody = np.zeros(len(accesses), np.int64)
+    operations = Operations(*numbers, *times, nobody, nobody)
+    violation, _ = decide(operations, repeats_values=repeats_values, is_complete=is_complete)
+    return Wording().reason(violation, operations) if violation else ""
 
 
 def _has_an_order(accesses: list[Access]) -> bool:

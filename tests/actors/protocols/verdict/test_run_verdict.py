@@ -12,7 +12,8 @@ from actors.faults.schedule import FaultSchedule, parse
 from actors.protocols.clients import answer_log
 from actors.protocols.clients.answer_log import Answers
 from actors.protocols.config import WorkloadConfig, Writes
-from actors.protocols.verdict.run_verdict import check_answers
+from actors.protocols.execution.service import Workload
+from actors.protocols.verdict.run_verdict import histories_of
 from actors.services.registry import SERVICES
 from actors.simulation.run import simulate_run
 
@@ -120,6 +121,12 @@ def test_a_write_whose_client_was_killed_may_have_been_executed(protocol: str) -
     assert 0.9 < metrics.linearizability_checked <= 1
 
 
+def verdict_on(workload: Workload, clocks: list[list[Answers]], served: int) -> tuple[str, float]:
+    """Return the safety and the checked share of a run that has served this many requests."""
+    verdict = histories_of([], np.array([served], np.uint32), workload, clocks).judge()
+    return verdict.safety, verdict.checked
+
+
 def test_a_read_after_a_delete_in_a_trace_may_find_no_key(tmp_path: Path) -> None:
     """Even if the delete itself was not answered."""
     trace = tmp_path / "trace.csv"
@@ -129,7 +136,7 @@ def test_a_read_after_a_delete_in_a_trace_may_find_no_key(tmp_path: Path) -> Non
     write["sequence"], write["replied_s"] = 1, 1.0
     read["sequence"], read["sent_s"], read["replied_s"], read["reply"][:, 0] = 3, 4.0, 5.0, 1
     answers = Answers(np.concatenate((write, read)), 2)
-    assert check_answers(workload, [[answers]], 3)[0] == ""
+    assert verdict_on(workload, [[answers]], 3)[0] == "ok"
 
 
 def test_short_values_are_checked_only_if_no_reply_is_missing() -> None:
@@ -137,8 +144,8 @@ def test_short_values_are_checked_only_if_no_reply_is_missing() -> None:
     workload = SERVICES.find("kv").workload(replace(STORE, request_bytes=7, kv_get_fraction=1.0))
     read = np.zeros(1, answer_log.ANSWER)
     read["sequence"], read["replied_s"], read["reply"][:, 0] = 2, 1.0, 1  # It finds no value.
-    assert check_answers(workload, [[Answers(read, 1)]], 1) == ("", 1.0)
-    assert check_answers(workload, [[Answers(read, 1)]], 2) == ("", 0.0)
+    assert verdict_on(workload, [[Answers(read, 1)]], 1) == ("ok", 1.0)
+    assert verdict_on(workload, [[Answers(read, 1)]], 2) == ("ok", 0.0)
 
 
 def test_clocks_of_different_machines_are_not_compared() -> None:
@@ -149,7 +156,7 @@ def test_clocks_of_different_machines_are_not_compared() -> None:
     read["sequence"], read["sent_s"], read["replied_s"] = 2, 1.0, 2.0
     read["reply"][:, 1] = 1  # The value of the first request.
     writer, reader = Answers(write, 1), Answers(read, 1)
-    assert "before it was written" in check_answers(workload, [[writer, reader]], 2)[0]
-    assert check_answers(workload, [[writer], [reader]], 2) == ("", 1.0)
+    assert "before it was written" in verdict_on(workload, [[writer, reader]], 2)[0]
+    assert verdict_on(workload, [[writer], [reader]], 2) == ("ok", 1.0)
     read["reply"][:, 1] = 9
-    assert "that nobody wrote" in check_answers(workload, [[writer], [reader]], 2)[0]
+    assert "that nobody wrote" in verdict_on(workload, [[writer], [reader]], 2)[0]

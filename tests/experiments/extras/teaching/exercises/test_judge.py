@@ -3,7 +3,6 @@
 import re
 import subprocess
 import sys
-from pathlib import Path
 
 import pytest
 
@@ -52,34 +51,6 @@ def test_no_other_exercise_shows_how_a_backup_executes_a_batch() -> None:
 def test_the_first_exercise_cannot_import_its_solution_as_later_ones_do() -> None:
     verdict = judge(find("lost_message").source, "forgetful_backup")
     assert (verdict.passed, "primary_backup" in verdict.reason) == (False, True)
-
-
-RELEASED = Path(__file__).parents[4] / "released" / "exercises-f0a051a2"
-RELEASED_SOLUTIONS = {
-    "lost_message": {
-        '50 milliseconds."""': '''50 milliseconds."""
-        for number, batch in self.batches.items():
-            self.out.broadcast(tuple(self.missing[number]), Copy(number, batch))'''
-    },
-    "busy_leader": {
-        "broadcast(self.others,": 'send(NodeId("replica", 1),',
-        "self.execute(number, batch)": """self.execute(number, batch)
-                if self.me < len(self.others):
-                    self.out.send(NodeId("replica", self.me + 1), message)""",
-    },
-}
-"""What students have replaced in the files of the exercises that have changed since."""
-
-
-@pytest.mark.system
-@pytest.mark.sampled(every=2)
-@pytest.mark.parametrize("name", RELEASED_SOLUTIONS)
-def test_a_released_file_fails_with_its_gap_and_passes_with_its_solution(name: str) -> None:
-    text = (RELEASED / f"{name}.py").read_text()
-    assert re.search(PROMISED[name], judge(text).reason)
-    for gap, filling in RELEASED_SOLUTIONS[name].items():
-        text = text.replace(gap, filling)
-    assert judge(text) == Verdict(exercise=name, passed=True, cases=CASES)
 
 
 @pytest.mark.long
