@@ -6,7 +6,7 @@ from typing import Literal, NamedTuple
 
 import pandas as pd
 
-from actors.cluster.links import CLEARLY_SLOWER_FACTOR, slower_links
+from actors.cluster.links import relative_speed, slower_links
 from actors.notation.formatting import counted, format_rounded, listed
 from actors.protocols.config import CPU_COSTS
 from experiments.analysis.comparison_table.table import ComparisonTable
@@ -228,7 +228,8 @@ def _real_limits(runs: pd.DataFrame) -> Iterator[str]:
     """Yield the real link rates and the cores of the hosts."""
     rates = runs["link_mbit_s"]
     slowest_mbit_s = float(runs[list(SURVEYED_LINK)].min().min())
-    if slowest_mbit_s > 0 and not rates.min() <= CLEARLY_SLOWER_FACTOR * slowest_mbit_s:
+    is_as_stated = rates.notna().any() and relative_speed(slowest_mbit_s, [rates.min()]) == 1
+    if slowest_mbit_s > 0 and not is_as_stated:
         yield f"slowest link {format_rounded(slowest_mbit_s, 2)} Mbit/s"
     elif rates.any():
         texts = setting_names.value_texts("egress_mbit_s", sorted(rates.dropna().unique()))

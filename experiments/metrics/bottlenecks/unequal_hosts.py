@@ -7,7 +7,7 @@ host counts as slow even if `slow_hosts` did not cause it.
 import pandas as pd
 from msgspec.structs import asdict
 
-from actors.cluster.links import CLEARLY_SLOWER_FACTOR
+from actors.cluster.links import relative_speed
 from actors.protocols.speeds import FULL_SPEEDS, HostSpeeds, Speeds
 from experiments.metrics.bottlenecks.host_resources import capacities, has_real_hosts
 from experiments.metrics.host_usage import USAGE, usage_by_host
@@ -62,16 +62,29 @@ def utilization_by_host(run: Run, counters: pd.DataFrame) -> pd.DataFrame:
 
 
 def _measured_speeds(run: Run, counters: pd.DataFrame) -> HostSpeeds:
-    """Return the speeds of real hosts relative to the fastest; 1 if nearly as fast."""
+    """Return the speeds of real hosts relative to the other hosts; 1 if nearly as fast.
+
+    A quota or a stated link rate is exact, so it is compared with the highest, as in the model.
+    """
     limits = _measured_limits(run, counters)
     shares = limits / limits.max()
     shares = shares.where(BALANCE_TOLERANCE * shares < 1, 1.0)
-    # Surveyed rates are noisy, so they are compared with their median, and by a wider margin.
-    surveyed = limits[list(SURVEYED_LINK)]
-    of_median = (surveyed / surveyed.median()).min(axis=1)
-    of_median = of_median.where(CLEARLY_SLOWER_FACTOR * of_median < 1, 1.0)
-    links = shares["link_mbit_s"].clip(upper=of_median)
+    links = shares["link_mbit_s"].clip(upper=_surveyed_speeds(counters).reindex(shares.index))
     return dict(zip(shares.index, map(Speeds, shares["host_cores"], links), strict=True))
+
+
+def _surveyed_speeds(counters: pd.DataFrame) -> "pd.Series[float]":
+    """Return each host's `relative_speed` among the surveyed links of hosts and of clients."""
+    samples = counters.reindex(columns=["host", "actor", *SURVEYED_LINK])
+    rates = samples.groupby(["host", "actor"])[list(SURVEYED_LINK)].max()
+    speeds: dict[int, float] = {}
+    for direction in SURVEYED_LINK:
+        known = rates[direction].dropna()
+        for place, host in enumerate(known.index.get_level_values("host")):
+            others_mbit_s = known.tolist()
+            speed = relative_speed(others_mbit_s.pop(place), others_mbit_s)
+            speeds[host] = min(speed, speeds.get(host, 1.0))
+    return pd.Series(speeds, dtype=float)
 
 
 def _measured_limits(run: Run, counters: pd.DataFrame) -> pd.DataFrame:

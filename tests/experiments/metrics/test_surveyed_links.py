@@ -4,6 +4,7 @@ import math
 
 import pytest
 
+from actors.cluster.links import slower_links
 from experiments.metrics.bottlenecks.unequal_hosts import capacities_by_host, slow_resources
 from tests.support.links import links_of
 from tests.support.node_samples import measured_with, traffic
@@ -40,6 +41,17 @@ def test_a_slow_node_is_named_as_the_bottleneck() -> None:
 def test_one_fast_node_does_not_make_the_others_slow() -> None:
     run, tables = measured_with(links=links_of(80, 78, 120, 80))
     assert not slow_resources(run, tables["counters"])
+
+
+@pytest.mark.parametrize(
+    ("rates_mbit_s", "slow_hosts"),
+    [((80, 50, 50, 80), {1, 2}), ((80, 80, 60, 60), {2}), ((80, 70, 60, 60), set())],
+)
+def test_a_run_and_the_survey_name_the_same_slow_links(rates_mbit_s, slow_hosts) -> None:
+    links = links_of(*rates_mbit_s)
+    run, tables = measured_with(links=links)
+    assert {host for link, _ in slower_links(links) for host in link.hosts} == slow_hosts
+    assert {each.host for each in slow_resources(run, tables["counters"])} == slow_hosts
 
 
 def test_a_further_node_for_clients_limits_nothing() -> None:
