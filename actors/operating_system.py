@@ -45,9 +45,6 @@ macOS lacks the last one.
 PRINT_PATH_OF_OUTPUT = "readlink /proc/$$/fd/1 || lsof -a -p $$ -d 1 -Fn | sed -n 's/^n//p'"
 """A shell command that prints the path of the shell's standard output."""
 
-AWAKE_VARIABLE = "PAXOSCOPE_CORES_KEPT_AWAKE"
-"""Set while processes of the lowest priority fill the idle time of this machine."""
-
 MEMORY_POLL_S = 0.02
 """The CPU time between two checks of a memory limit."""
 
@@ -122,8 +119,6 @@ def shaped_rate_mbit_s(name: str) -> float:
 def busy_and_idle_s(times: Mapping[str, float]) -> tuple[float, float]:
     """Return the busy and the idle seconds in the fields of `psutil.cpu_times`."""
     idle_s = times["idle"] + times.get("iowait", 0.0)
-    if os.getenv(AWAKE_VARIABLE):
-        idle_s += times.get("nice", 0.0) - times.get("guest_nice", 0.0)
     # Linux counts virtual machines twice: as guest time and as user time.
     guests_s = times.get("guest", 0.0) + times.get("guest_nice", 0.0)
     return sum(times.values()) - idle_s - guests_s, idle_s

@@ -8,7 +8,6 @@ where `OWN_TEST_BED_VARIABLE` is set.
 import os
 import sys
 from collections.abc import Mapping, Sequence
-from contextlib import nullcontext
 from functools import partial
 from pathlib import Path
 from typing import NamedTuple
@@ -32,10 +31,10 @@ from experiments.runner.progress.time_estimate import expected_s
 from experiments.runner.sweep import missing_runs
 from experiments.schema.validity import is_valid
 from experiments.storage.reproduction_files import known_options
-from experiments.suite import RunSpec, Suite, evaluations
+from experiments.storage.store import SUITE_FILE
+from experiments.suite import RunSpec, Suite, evaluations, load_suite
 from experiments.terminal import Terminal
-from experiments.testbed import cgroups, network, testbed
-from experiments.testbed.awake import cores_kept_awake
+from experiments.testbed import network, testbed
 from experiments.testbed.network import UNLIMITED, Limits
 from experiments.testbed.testbed import OWN_TEST_BED_VARIABLE, is_on_own_test_bed
 
@@ -69,7 +68,8 @@ class MeasurementPlan(NamedTuple):
     def missing_here(self) -> list[str]:
         """The suites with missing runs that this process can run.
 
-        On our own test bed, these are the test bed's suites. Elsewhere, they are all others.
+        A process on the measurement's test bed runs the test bed's suites, and any other process
+        runs the remaining suites.
         """
         on_test_bed = suites.on_test_bed(self.hardware)
         return [name for name in self.missing if (name in on_test_bed) == is_on_own_test_bed()]
@@ -81,10 +81,9 @@ class MeasurementPlan(NamedTuple):
 
     @property
     def test_bed_hosts(self) -> int:
-        """The number of hosts that a test bed needs for its missing runs. A duet has two runs."""
+        """The number of hosts that a test bed needs for its missing runs."""
         names = suites.on_test_bed(self.hardware).intersection(self.missing)
-        configs = (run.config for name in names for run in self.missing[name])
-        return max(config.replicas * (2 if config.pairing == "duet" else 1) for config in configs)
+        return max(run.config.replicas for name in names for run in self.missing[name])
 
     @property
     def total_s(self) -> float:
@@ -94,15 +93,12 @@ class MeasurementPlan(NamedTuple):
     def expected_s(self, suite: str) -> float:
         """Return how long the missing runs of a suite take, with new actors for each repeat."""
         runs = self.missing[suite]
-        setup = self.hardware.setup
-        if setup is Setup.SOFT_QUOTA:  # All actors start on the same few cores, without a quota.
+        if self.hardware.setup is Setup.SOFT_QUOTA:  # Actors start on shared cores, unthrottled.
             hosts = sum(run.config.replicas for run in runs)
             at_once = min(self.hardware.cores, max(run.config.replicas for run in runs))
             return expected_s(runs) + hosts * _LOCAL_ACTOR_START_S * slowness() * 2 / at_once
-        has_quota = setup is not Setup.TEST_BED or suite in suites.with_quota(self.hardware)
-        cores = self.hardware.host_cores if has_quota else 1.0
         rounds = len({run.repeat for run in runs})
-        return expected_s(runs) + rounds * _ACTORS_START_S / cores
+        return expected_s(runs) + rounds * _ACTORS_START_S / self.hardware.host_cores
 
 
 def plan_measurement(
@@ -122,6 +118,8 @@ def plan_measurement(
     earlier = hardware_of(folder)
     if pin_cores and earlier and earlier.setup is not Setup.PINNED_CORES:
         raise InputError(f"{folder}: was begun without --pin-cores; choose another with --out")
+    if earlier and earlier.setup is Setup.TEST_BED:
+        return _plan_of_stored(name, folder, earlier, wanted, quick=quick)
     if earlier and is_on_own_test_bed():
         hardware = earlier
     else:
@@ -143,24 +141,36 @@ def plan_measurement(
     plan = MeasurementPlan(name, folder, hardware, possible, wanted, missing)
     if plan.needs_test_bed:  # A folder that root has begun may be resumed without root.
         network.check_prerequisites()
-        if _cgroup_cores(hardware) and cgroups.cgroup_root() is None:
-            raise InputError(
-                f"{folder}: its CPU quotas need writable cgroups; choose another folder with --out"
-            )
     return plan
+
+
+def _plan_of_stored(
+    name: str, folder: Path, hardware: Hardware, wanted: Sequence[str], *, quick: bool
+) -> MeasurementPlan:
+    """Return a plan without runs, which shows the suites that a folder has stored.
+
+    Raise InputError if a wanted suite is unfinished, since this release cannot add runs to it.
+    """
+    stored = {key: load_suite(str(folder / key / SUITE_FILE)) for key in runs_by_suite(folder)}
+    needed = set(wanted) - suites.why_left_out(hardware).keys()
+    finished = {key for key, suite in stored.items() if not missing_runs(suite, folder / key)}
+    if needed - finished or known_options(folder).get("quick") != quick:
+        raise InputError(
+            f"{folder}: an earlier release began it, so no runs can be added; "
+            "choose another folder with --out"
+        )
+    return MeasurementPlan(name, folder, hardware, stored, wanted, missing={})
 
 
 def run_on_test_bed(plan: MeasurementPlan, arguments: Sequence[str]) -> int:
     """Build a test bed, run `paxoscope` with `arguments` on its head, and return the exit code."""
-    pin_thread(equal_threads())  # All processes of the test bed inherit these.
-    keeps_awake = plan.hardware.keeps_cores_awake and cgroups.cgroup_root() is not None
-    with cores_kept_awake() if keeps_awake else nullcontext():
-        bed = testbed.create(plan.test_bed_hosts, UNLIMITED)
-        try:
-            variable = f"{OWN_TEST_BED_VARIABLE}={bed.number}"
-            return bed.run(["env", variable, sys.executable, "-P", "-m", "paxoscope", *arguments])
-        finally:
-            bed.remove()
+    pin_thread(equal_threads())  # The test bed's processes inherit this affinity.
+    bed = testbed.create(plan.test_bed_hosts, UNLIMITED)
+    try:
+        variable = f"{OWN_TEST_BED_VARIABLE}={bed.number}"
+        return bed.run(["env", variable, sys.executable, "-P", "-m", "paxoscope", *arguments])
+    finally:
+        bed.remove()
 
 
 def measure(plan: MeasurementPlan, address: str | None, console: Terminal) -> Reproduction:
@@ -176,25 +186,17 @@ def measure(plan: MeasurementPlan, address: str | None, console: Terminal) -> Re
         suites=plan.suites,
         wanted=[name for name in plan.wanted if name not in elsewhere],
         judge=partial(of_real_hosts.scorecard, plan.hardware),
-        prepare=partial(_set_limits, plan),
+        prepare=_set_limits,
         time_factor=total_s / expected_s(missing) if missing else 1.0,
     )
 
 
-def _set_limits(plan: MeasurementPlan, suite: Suite) -> None:
-    """Give our own test bed the limits of a suite."""
+def _set_limits(suite: Suite) -> None:
+    """Give the measurement's test bed the link rate that a suite needs."""
     if is_on_own_test_bed():
-        has_quota = suite.name in suites.with_quota(plan.hardware)
-        limits = Limits(
-            rate_mbit_s=TEST_BED_MBIT_S if suite.name in suites.WITH_SLOW_LINKS else 0,
-            cores=_cgroup_cores(plan.hardware) if has_quota else 0,
-        )
-        testbed.find(int(os.environ[OWN_TEST_BED_VARIABLE])).set_limits(limits)
-
-
-def _cgroup_cores(hardware: Hardware) -> float:
-    """Return the cgroup quota of our own test bed's hosts, or 0."""
-    return hardware.host_cores if hardware.setup is Setup.TEST_BED else 0.0
+        rate_mbit_s = TEST_BED_MBIT_S if suite.name in suites.WITH_SLOW_LINKS else 0
+        bed = testbed.find(int(os.environ[OWN_TEST_BED_VARIABLE]))
+        bed.set_limits(Limits(rate_mbit_s=rate_mbit_s, cores=0))
 
 
 def machine_warnings(folder: Path) -> list[str]:

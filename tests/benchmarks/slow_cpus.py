@@ -3,7 +3,8 @@
     python -m tests.benchmarks.slow_cpus [--out results/slow_cpus]
 
 It runs the suite `real_slow_cpus` on a test bed whose cores are kept awake, and prints the study's
-values for `validation.toml`. Each is a median over all repeats.
+values for `validation.toml`. Each is a median over all repeats. The runs count the busy loops as
+other programs, so ignore their warnings about a busy machine.
 
 - The model's costs are fitted to JPaxos and S-Paxos on equal hosts.
 - Idle overhead does not shrink with a quota, so a slow host loses more than its nominal share. Its
@@ -19,9 +20,9 @@ from statistics import fmean
 import pandas as pd
 
 import paxoscope
+from actors.operating_system import equal_threads, idle_loops
 from experiments.storage import presentations
 from experiments.testbed import testbed
-from experiments.testbed.awake import cores_kept_awake
 from experiments.testbed.network import Limits
 from tests.support.on_testbed import run_on_new_bed
 
@@ -90,13 +91,14 @@ def main() -> None:
     parser.add_argument("--bed", type=int, help=argparse.SUPPRESS)
     arguments = parser.parse_args()
     if arguments.bed is None:
-        with cores_kept_awake():
-            sys.exit(run_on_new_bed("tests.benchmarks.slow_cpus", HOSTS, sys.argv[1:]))
-    testbed.find(arguments.bed).set_limits(Limits(rate_mbit_s=0, cores=QUOTA_CORES))
-    idle_cores = measure_idle_cores(arguments.out / "idle").sort_index()
-    runs = paxoscope.run(
-        SUITE, out=arguments.out / "loaded", slow_hosts=["", *SLOW_HOSTS], repeats=REPEATS
-    ).runs
+        sys.exit(run_on_new_bed("tests.benchmarks.slow_cpus", HOSTS, sys.argv[1:]))
+    bed = testbed.find(arguments.bed)
+    bed.set_limits(Limits(rate_mbit_s=0, cores=QUOTA_CORES))
+    with idle_loops(equal_threads(), bed.network.idle_cgroup):
+        idle_cores = measure_idle_cores(arguments.out / "idle").sort_index()
+        runs = paxoscope.run(
+            SUITE, out=arguments.out / "loaded", slow_hosts=["", *SLOW_HOSTS], repeats=REPEATS
+        ).runs
     is_slowed = runs["slow_hosts"].isin(list(SLOW_HOSTS))
     print(f"# idle cores: {idle_cores.round(4).to_dict()}")
     print_costs(runs[~is_slowed])

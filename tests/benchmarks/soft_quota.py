@@ -22,13 +22,13 @@ from msgspec.structs import replace
 
 import paxoscope
 from actors.cluster.inventory import this_node
+from actors.operating_system import equal_threads, idle_loops
 from experiments.metrics.measurement_window import sums_in_window
 from experiments.reproduction.real_hosts import hardware, suites
 from experiments.schema.rows import runs_in
 from experiments.storage import store
 from experiments.suite.measured_suites import REPLICAS
 from experiments.testbed import testbed
-from experiments.testbed.awake import cores_kept_awake
 from experiments.testbed.network import Limits
 from tests.support.on_testbed import run_on_new_bed
 
@@ -134,14 +134,15 @@ def main() -> None:
     parser.add_argument("--bed", type=int, help=argparse.SUPPRESS)
     arguments = parser.parse_args()
     if arguments.bed is not None:
-        cgroups(arguments.out, testbed.find(arguments.bed))
+        bed = testbed.find(arguments.bed)
+        with idle_loops(equal_threads(), bed.network.idle_cgroup):  # They count as background load.
+            cgroups(arguments.out, bed)
         return
     for part in (halving, hosts):
         if part.__name__ in arguments.parts:
             part(arguments.out)
     if "cgroups" in arguments.parts:
-        with cores_kept_awake():
-            sys.exit(run_on_new_bed("tests.benchmarks.soft_quota", 7, sys.argv[1:]))
+        sys.exit(run_on_new_bed("tests.benchmarks.soft_quota", 7, sys.argv[1:]))
 
 
 if __name__ == "__main__":

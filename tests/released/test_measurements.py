@@ -1,4 +1,4 @@
-"""Measured reproductions of release 1.1.0 keep their setup, quota, duets and suites.
+"""Measured reproductions of release 1.1.0 keep their hardware, runs and verdicts.
 
 Both are from two AMD EPYC cores. `test-bed` has all suites. `pinned-cores` has two, and was told of
 six cores, so its numbers mean nothing. Like a job's copy, they lack the tables, so each copy can be
@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from experiments.errors import InputError
-from experiments.reproduction import measure, of_real_hosts
+from experiments.reproduction import of_real_hosts
 from experiments.reproduction.measure import MeasurementPlan, plan_measurement
 from experiments.reproduction.real_hosts import survey
 from experiments.reproduction.real_hosts.hardware import Setup
@@ -19,7 +19,6 @@ from experiments.reproduction.real_hosts.stored import hardware_of, runs_by_suit
 from experiments.storage.reproduction_files import read_scores
 from experiments.suite import expand
 from experiments.suite.measured_suites import CLIENTS, CRASHES
-from experiments.testbed import cgroups
 from tests.experiments.reproduction.real_hosts.made_up import pretend_machine
 
 STORED = Path(__file__).with_name("measured-842ce57e")
@@ -38,34 +37,17 @@ def resume(monkeypatch: pytest.MonkeyPatch, tmp_path: Path):
 
 @pytest.mark.parametrize(("is_root", "slowness"), [(True, 1), (True, 5), (False, 0.3)])
 @pytest.mark.sampled(every=3)
-def test_a_test_bed_folder_has_nothing_to_run_at_any_speed(resume, is_root, slowness) -> None:
-    plan = resume("test-bed", is_root=is_root, slowness=slowness)
+def test_a_test_bed_folder_has_nothing_to_run_on_any_machine(resume, is_root, slowness) -> None:
+    plan = resume("test-bed", is_root=is_root, slowness=slowness, cpu_model="Z80")
     assert plan.hardware == hardware_of(STORED / "test-bed")
     assert (plan.missing, plan.needs_test_bed) == ({}, False)
     for name, runs in runs_by_suite(plan.folder).items():
         assert {run.run_id for run in expand(plan.suites[name])} == set(runs["run_id"])
 
 
-@pytest.mark.system
-def test_an_unfinished_test_bed_folder_continues_with_duets_under_cgroups(
-    resume, monkeypatch
-) -> None:
-    monkeypatch.setattr(cgroups, "cgroup_root", lambda: cgroups.V1)
-    plan = resume("test-bed", without="real_replicas", is_root=True)
-    configs = [run.config for run in plan.missing["real_replicas"]]
-    assert {(each.pairing, each.soft_quota_cores) for each in configs} == {("duet", 0)}
-    assert (plan.missing_here, plan.needs_test_bed, plan.test_bed_hosts) == ([], True, 14)
-    assert measure._cgroup_cores(plan.hardware) == 0.11
-
-
-@pytest.mark.system
-@pytest.mark.parametrize(("is_root", "needed"), [(False, "root"), (True, "cgroups")])
-def test_an_unfinished_test_bed_folder_never_runs_without_its_quota(
-    resume, monkeypatch: pytest.MonkeyPatch, is_root: bool, needed: str
-) -> None:
-    monkeypatch.setattr(cgroups, "cgroup_root", lambda: None)
-    with pytest.raises(InputError, match=needed):
-        resume("test-bed", without="real_crashes", is_root=is_root)
+def test_an_unfinished_test_bed_folder_gets_no_further_runs(resume) -> None:
+    with pytest.raises(InputError, match="--out"):
+        resume("test-bed", without="real_crashes", is_root=True)
 
 
 @pytest.mark.parametrize("is_root", [False, True])
@@ -78,10 +60,9 @@ def test_a_pinned_folder_stays_pinned_although_new_ones_would_not_be(resume, is_
     assert {(each.cores_per_host, each.soft_quota_cores) for each in configs} == {(1, 0)}
 
 
-@pytest.mark.parametrize("name", CORES)
-def test_another_cpu_is_refused(resume, name: str) -> None:
+def test_another_cpu_is_refused(resume) -> None:
     with pytest.raises(InputError, match="AMD EPYC"):
-        resume(name, is_root=True, cpu_model="Z80")
+        resume("pinned-cores", is_root=True, cpu_model="Z80")
 
 
 @pytest.mark.system

@@ -47,7 +47,7 @@ class Setup(StrEnum):
     SOFT_QUOTA = "soft quota"
     """The hosts share one machine. With root, a test bed also gives them links of their own."""
     TEST_BED = "test bed"
-    """The measurement builds one with cgroup quotas. Only folders of releases up to 1.1 use it."""
+    """A test bed with cgroup quotas. It only describes the stored results of releases up to 1.1."""
 
 
 class Hardware(msgspec.Struct, frozen=True, kw_only=True):
@@ -60,14 +60,12 @@ class Hardware(msgspec.Struct, frozen=True, kw_only=True):
     hosts_apart_max: int
     """The most hosts that each get a node and a link to themselves, without clients; maybe 0."""
     link_mbit_s: float | None
-    """The slowest link of a host, if it is known. A test bed has it only for some suites."""
+    """The rate of the slowest host link, if known. A test bed limits only some suites' links."""
     machines: int
     cores: int
     """The physical cores of all machines."""
     cpu_models: tuple[str, ...]
     keeps_cores_awake: bool = False
-    has_duets: bool = False
-    """Whether there are enough hosts to measure both protocols' CPU-bound peaks at once."""
     client_actors_apart: int | None = None
     """How many client actors fit on the nodes that `hosts_apart_max` hosts leave; None for all."""
 
@@ -83,7 +81,7 @@ class Hardware(msgspec.Struct, frozen=True, kw_only=True):
 
     @property
     def has_test_bed(self) -> bool:
-        """Whether the measurement builds a test bed, for all suites or for some."""
+        """Whether any suites of the measurement run on a test bed that it builds."""
         has_links = self.setup is Setup.SOFT_QUOTA and self.hosts_apart_max > 0
         return has_links or self.setup is Setup.TEST_BED
 
@@ -94,7 +92,7 @@ class Hardware(msgspec.Struct, frozen=True, kw_only=True):
     def differences(self, other: "Hardware") -> list[str]:
         """Return the fields in which other hosts differ. Spare machines and cores do not count."""
         spare = ["machines", "cores", "client_actors_apart"]
-        if self.setup in (Setup.SOFT_QUOTA, Setup.TEST_BED):  # The quotas were sized for the cores.
+        if self.setup is Setup.SOFT_QUOTA:  # The quotas were sized for the cores.
             spare = []
         fields = [name for name in self.__struct_fields__ if name not in spare]
         return [name for name in fields if getattr(self, name) != getattr(other, name)]

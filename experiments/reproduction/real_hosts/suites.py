@@ -97,13 +97,11 @@ def suites_for(hardware: Hardware, *, quick: bool) -> dict[str, Suite]:
 
 def on_test_bed(hardware: Hardware) -> set[str]:
     """Return the suites that run on a test bed which the measurement builds."""
-    if not hardware.has_test_bed:
-        return set()
-    return set(NAMES) if hardware.setup is Setup.TEST_BED else set(NAMES) - set(_CPU_BOUND)
+    return set(NAMES) - set(_CPU_BOUND) if hardware.has_test_bed else set()
 
 
 def with_quota(hardware: Hardware) -> set[str]:
-    """Return the suites for which the measurement sets a CPU quota, of either kind.
+    """Return the suites for which the measurement sets a soft quota.
 
     Throttling would dominate the latency at a low load. Crashes need some limit, or else the
     survivors would gain the cores of the crashed host.
@@ -142,7 +140,7 @@ def _peaks_by_hosts(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
     # Under a quota, a window would hold too few batches of the full size.
     batch_requests = _REQUESTS_PER_SMALL_BATCH // (2 if hardware.has_quota else 1)
     batch_bytes = RunConfig().batch_bytes_max * batch_requests // _REQUESTS_PER_SMALL_BATCH
-    quick_warmup_s = 3 if hardware.has_duets else 2
+    quick_warmup_s = 2
     if hardware.setup is Setup.SOFT_QUOTA:
         quick_warmup_s = 4  # Three latencies of S-Paxos, on the slowest machine that gets 11 hosts.
     return {
@@ -151,7 +149,7 @@ def _peaks_by_hosts(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
         "base": {
             **_SMALL_REQUESTS,
             **_WITHOUT_TIMEOUTS,
-            "pairing": "duet" if hardware.has_duets else "in_turn",
+            "pairing": "in_turn",
             "client_actors": hardware.client_actors(hardware.hosts_max),
             # Without backpressure, a leader would read and answer all requests in bursts.
             "pending_requests_max": _PENDING_BATCHES * batch_requests,
@@ -164,7 +162,7 @@ def _peaks_by_hosts(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
             "dissemination_batch_delay_ms": 400,
             "ack_delay_ms": 100,
             "warmup_s": quick_warmup_s if quick else 8,
-            "duration_s": (12 if hardware.has_duets else 6) if quick else 12,
+            "duration_s": 6 if quick else 12,
         },
         **_peak_points(hardware, _BATCHES_OF_CLIENTS * batch_requests, quick=quick),
     }
@@ -228,11 +226,7 @@ def _peaks_of_links(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
 
 
 def _by_clients(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
-    placement = {}
-    if hardware.setup is Setup.TEST_BED:
-        # On the same nodes, runs reuse their actors, which take long to start under a quota.
-        placement["host_labels"] = "node=host-0; node=host-1; node=host-2"
-    # Under the smaller soft quota, JPaxos queues its highest load for half a second.
+    # Under a soft quota, JPaxos queues its highest load for half a second.
     quick_warmup_s = 2 if hardware.setup is Setup.SOFT_QUOTA else 1
     loads = [30, 300, 1000, 3000, 10_000]
     if not quick:
@@ -243,7 +237,6 @@ def _by_clients(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
         "base": {
             **_SMALL_REQUESTS,
             **_WITHOUT_TIMEOUTS,
-            **placement,
             "warmup_s": quick_warmup_s if quick else 4,
             "duration_s": 3 if quick else 10,
         },

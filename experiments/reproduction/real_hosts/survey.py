@@ -44,7 +44,7 @@ def find_hardware(
     setup = earlier.setup if earlier else None
     if pinned and (pin_cores or setup is Setup.PINNED_CORES):
         return pinned
-    if earlier and setup in (Setup.SOFT_QUOTA, Setup.TEST_BED):
+    if earlier and setup is Setup.SOFT_QUOTA:
         return hardware.moved_to(earlier, machine)
     if pinned and pinned.hosts_max >= hardware.PREDICTED_HOSTS:
         return pinned
