@@ -31,7 +31,7 @@ DEVICES = Path("/sys")
 _SIBLINGS = "topology/thread_siblings_list"
 
 _THREAD_HEAP_BYTES = 64 << 20
-"""The size of the heaps from which glibc serves threads, such as that of an actor's event loop."""
+"""The size of the heaps from which glibc serves threads, such as an actor's event loop thread."""
 
 EQUAL_CAPACITY_SHARE = 0.9
 """Cores of one kind reach at least this share of their best core's top clock rate."""
@@ -297,7 +297,7 @@ parent = int(sys.argv[1])
 while os.getppid() == parent:
     sum(range(100_000))
 """
-"""It ends with its parent, even if that is killed."""
+"""The program of a busy loop. The loop ends with its parent, even if the parent is killed."""
 
 
 @contextmanager

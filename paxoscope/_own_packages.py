@@ -41,4 +41,4 @@ def _refuse_other(package: str, found: ModuleSpec | None) -> None:
 for _name in _PACKAGES:
     if _name in sys.modules:
         _refuse_other(_name, sys.modules[_name].__spec__)
-sys.meta_path.insert(0, _OwnPackages)
+sys.meta_path.insert(sys.meta_path.index(PathFinder), _OwnPackages)

@@ -16,7 +16,7 @@ class Rate(msgspec.Struct, frozen=True, omit_defaults=True):
 
     mbit_s: Annotated[float, msgspec.Meta(gt=0)]
     is_lower_bound: bool = False
-    """Whether something else may have limited the measurement, such as a CPU."""
+    """Whether a resource other than the link, such as a CPU, may have limited the rate."""
 
 
 class Link(msgspec.Struct, frozen=True):

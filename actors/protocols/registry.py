@@ -127,7 +127,7 @@ class Protocol(NamedTuple):
     coordinator: Callable[[ReplicaId, WorkloadConfig, Records], Node] | None = None
     """Creates the coordinator of a host, if a second process serves its clients, as in S-Paxos."""
     messages: tuple[type[Message], ...] = ()
-    """Its own messages, in addition to the messages that all protocols share."""
+    """The protocol's own messages, in addition to the messages that all protocols share."""
     is_replicated: bool = True
     """Whether it has several hosts and tolerates crashes, so that faults can be tested."""
     batches_requests: bool = True
@@ -152,19 +152,19 @@ class Protocol(NamedTuple):
     tuned_options: Sequence[str] = ()
     """Values of `protocol_options` that `--peak` tries in addition to the default."""
     label: str = ""
-    """Its display name, such as "S-Paxos". By default, `name`."""
+    """The display name, such as "S-Paxos". By default, `name`."""
     colour: str = ""
-    """Its colour in figures, such as "#D55E00". It should be visible on white and on black."""
+    """The colour in figures, such as "#D55E00". Choose one that shows on white and on black."""
     paper: Paper | None = None
     """The publication that `paxoscope paper` cites for it."""
     combines: tuple[str, ...] = ()
     """The protocols that it combines. Their papers are cited, too."""
     offloading: str = ""
-    """How it offloads its leader, such as "relays"."""
+    """How the protocol offloads its leader, such as "relays"."""
     baseline: str = ""
-    """The protocol whose leader it offloads, such as "jpaxos". For built-in protocols only."""
+    """The protocol that this one offloads, such as "jpaxos". For built-in protocols only."""
     rank: float = math.inf
-    """Its place in the palette and in menus, by default the last. For built-in protocols only."""
+    """The place in the palette and in menus, by default the last. For built-in protocols only."""
     comparisons: tuple[tuple[str, ...], ...] = ()
     """The sets of protocols that the playground shows side by side. For built-in protocols only.
 

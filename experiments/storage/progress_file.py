@@ -66,7 +66,7 @@ class CurrentRun(Struct, frozen=True, kw_only=True):
     repeat_reason: str = ""
     """Why the run was retried, or was added to the repeats that the suite asks for."""
     placement: Placement | None = None
-    """Its Ray nodes, once its actors are placed. Their load follows with the first sample."""
+    """The run's Ray nodes, once its actors are placed. The first sample adds each node's load."""
 
     @property
     def is_live(self) -> bool:
