@@ -1,10 +1,7 @@
 """The environment of a run: this package, other versions, the machine and the commit."""
 
 import platform
-import shutil
-import subprocess
 import sys
-from contextlib import suppress
 from hashlib import blake2b
 from importlib import metadata
 from pathlib import Path
@@ -19,11 +16,11 @@ from actors import operating_system
 from actors.runtime.cores import available_cores
 from actors.runtime.package_versions import measured_versions
 from experiments import __version__
+from experiments.storage.source_files import copy_files, git, new_modules, tracked_files
 
 COMMIT_FILE = "COMMIT"
 """Holds the commit of code that was copied from a checkout."""
 
-_SOURCE_FOLDERS = ("actors", "experiments", "dashboards", "paxoscope")
 ROOT = Path(__file__).parents[2]
 """The folder that holds Paxoscope's packages."""
 
@@ -49,12 +46,13 @@ def is_other_version(runs: pd.DataFrame) -> bool:
     return bool(differs.all())
 
 
-def copy_code(folder: Path) -> None:
-    """Copy this code and its commit into a folder, where `python -m paxoscope` can run it."""
-    for name in _SOURCE_FOLDERS:
-        ignored = shutil.ignore_patterns("__pycache__")
-        shutil.copytree(ROOT / name, folder / name, ignore=ignored)
-    (folder / COMMIT_FILE).write_text(commit(), encoding="utf-8")
+def copy_code(folder: Path, root: Path = ROOT) -> None:
+    """Copy the code at `root` and its commit into a folder, where `python -m paxoscope` can run it.
+
+    Of a checkout's untracked files, only new modules are copied. Others may hold secrets.
+    """
+    copy_files({*tracked_files(root), *new_modules(root)}, root, folder)
+    (folder / COMMIT_FILE).write_text(commit(root), encoding="utf-8")
 
 
 def requirements() -> list[Requirement]:
@@ -90,12 +88,12 @@ def commit(root: Path = ROOT) -> str:
     folders = [name for name in ("actors", "experiments") if (root / name).is_dir()]
     # If git does not track these folders, the code may be installed in a virtual environment inside
     # the checkout of another project. That project's commit says nothing about this code.
-    if not folders or not _git(root, "ls-files", *folders):
+    if not folders or not git(root, "ls-files", *folders):
         return ""
-    head = _git(root, "rev-parse", "HEAD")
-    changes = _git(root, "diff", "--binary", "HEAD", "--", *folders)
-    listing = _git(root, "ls-files", "--others", "--exclude-standard", "--", *folders)
-    untracked = listing.splitlines()
+    head = git(root, "rev-parse", "HEAD")
+    changes = git(root, "diff", "--binary", "HEAD", "--", *folders)
+    listing = git(root, "ls-files", "-z", "--others", "--exclude-standard", "--", *folders)
+    untracked = listing.split("\0")[:-1]
     if not changes and not untracked:
         return head
     digest = blake2b(changes.encode(errors="surrogateescape"), digest_size=4)
@@ -113,12 +111,3 @@ def _installed_commit(root: Path) -> str:
     # pip records in this file from where it has installed a package (PEP 610).
     origin = msgspec.json.decode(package.read_text("direct_url.json") or "{}")
     return str(origin.get("vcs_info", {}).get("commit_id", ""))
-
-
-def _git(root: Path, *arguments: str) -> str:
-    """Return the output of a git command in `root`; empty if it fails."""
-    command = ["git", "-C", str(root), *arguments]
-    with suppress(OSError, subprocess.CalledProcessError):
-        output = subprocess.check_output(command, stderr=subprocess.DEVNULL)  # noqa: S603 # Fixed arguments, no shell.
-        return output.decode(errors="surrogateescape").strip()
-    return ""

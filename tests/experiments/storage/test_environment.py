@@ -68,6 +68,33 @@ def test_code_that_pip_installed_from_git_is_named_by_its_commit(tmp_path: Path)
     assert environment.commit(tmp_path) == "c0ffee"
 
 
+def _copied(root: Path, folder: Path) -> set[str]:
+    environment.copy_code(folder, root)
+    return {str(path.relative_to(folder)) for path in folder.rglob("*") if path.is_file()}
+
+
+def test_a_copy_has_edits_and_new_modules_but_no_other_untracked_file(checkout: Path) -> None:
+    for name in ("data.json", "deleted.py"):
+        (checkout / "actors" / name).touch()
+    _git(checkout, "add", ".")
+    (checkout / "actors/deleted.py").unlink()
+    (checkout / ".gitignore").write_text("ignored.py")
+    for name in ("code.py", "né.py", "ignored.py", ".env", ".token.py", "secrets.json"):
+        (checkout / "actors" / name).write_text("edited")
+    copy = checkout / "copy"
+    code = {"actors/code.py", "actors/né.py", "actors/data.json"}
+    assert _copied(checkout, copy) == {*code, environment.COMMIT_FILE}
+    assert (copy / "actors/code.py").read_text() == "edited"
+
+
+def test_a_copy_of_installed_code_has_no_hidden_file_and_no_bytecode(tmp_path: Path) -> None:
+    (tmp_path / "actors/__pycache__").mkdir(parents=True)
+    for name in ("code.py", "data.json", ".env", "__pycache__/code.pyc"):
+        (tmp_path / "actors" / name).touch()
+    code = {"actors/code.py", "actors/data.json"}
+    assert _copied(tmp_path, tmp_path / "copy") == {*code, environment.COMMIT_FILE}
+
+
 def test_the_machine_and_the_versions_are_described() -> None:
     described = environment.describe()
     assert described["cpu_model"]
