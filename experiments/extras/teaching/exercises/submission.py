@@ -5,11 +5,10 @@ test cases, `Submission.check_shared` detects replicas that have communicated th
 variable, which works only because all simulated replicas run in one process.
 
 A file may import only what protocols need. So it cannot accidentally read a clock, write files or
-change the judge that grades it. This is no protection from an attacker.
+change the judge that grades it. Only `sandbox` protects from an attacker.
 """
 
 import ast
-import codecs
 import re
 import sys
 from collections.abc import (
@@ -74,20 +73,14 @@ class Submission(NamedTuple):
 
 
 def decode(content: bytes) -> str:
-    """Return the text of a file in any encoding that Python runs. Raises Mistake for others."""
-    if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        raise Mistake("the file is in UTF-16, which Python does not run: save it as UTF-8")
+    """Return the text of a file, by Python's rules for source files. Raises Mistake."""
     try:
         return decode_source(content)
-    except (SyntaxError, UnicodeError, LookupError):
-        text = content.decode("utf-8-sig", errors="replace")
-    # Python imports a file whose invalid bytes are all in comments, such as an author's name in a
-    # Windows encoding. So only invalid bytes in code are a mistake.
-    text = text.replace("\r\n", "\n").replace("\r", "\n")
-    for number, line in enumerate(text.split("\n"), 1):
-        if "\N{REPLACEMENT CHARACTER}" in line.partition("#")[0]:
-            raise Mistake("the file is not UTF-8 text: save it as UTF-8", number)
-    return text
+    except UnicodeDecodeError as error:
+        line = error.object.count(b"\n", 0, error.start) + 1
+        raise Mistake(f"the file is not {error.encoding} text: save it as UTF-8", line) from error
+    except (SyntaxError, UnicodeError, LookupError) as error:
+        raise Mistake(f"the file is not UTF-8 text ({error}): save it as UTF-8") from error
 
 
 def load(exercise: Exercise, source: str) -> Submission:
