@@ -27,7 +27,7 @@ export PYTHONDONTWRITEBYTECODE =
 test-system test-long test-published: export PATH := $(PATH):$(abspath $(BIN))
 
 .PHONY: demo test test-system test-long test-mutants test-published test-versions test-oldest test-newest coverage
-.PHONY: check lint links packages chromium etcd ssh bytecode docs reference measurement scorecard pictures site bench clean clear-venv
+.PHONY: check lint links packages chromium bubblewrap etcd ssh bytecode docs reference measurement scorecard pictures site bench clean clear-venv
 
 demo: .venv/runs ## Compare JPaxos and S-Paxos as Ray actors; print a table, write the report
 	$(BIN)/paxoscope run intro
@@ -90,13 +90,19 @@ lint: .venv/ready ## Style of Python and JavaScript, types and import contracts
 links: .venv/ready ## The links of the manual
 	$(SPHINX) --builder dummy . build/links
 
-packages: chromium .venv/ready ## etcd comes last, because apt has one lock
+packages: chromium .venv/ready ## One after the other, because apt has one lock
+	@$(MAKE) --no-print-directory bubblewrap
 	@$(MAKE) --no-print-directory etcd
 
 chromium: ## For the tests in a browser: installed where it is missing and may be
 	@command -v chromium-headless-shell > /dev/null || command -v chromium > /dev/null || \
 		{ [ "$$(id -u)" = 0 ] && apt-get update -q && apt-get install -yq chromium-headless-shell; } > /dev/null 2>&1 || \
 		echo "There is no chromium, and it cannot be installed here: the tests in a browser are skipped."
+
+bubblewrap: ## For the tests of the grader's sandbox: installed where it is missing and may be
+	@command -v bwrap > /dev/null || \
+		{ [ "$$(id -u)" = 0 ] && apt-get update -q && apt-get install -yq bubblewrap; } > /dev/null 2>&1 || \
+		echo "There is no bubblewrap, and it cannot be installed here: the tests of the sandbox are skipped."
 
 # Debian would start etcd as a service. So the package is only unpacked, and its program goes into .venv.
 etcd: .venv/ready ## For the tests of external systems: etcd, nft to cut links, and strace to slow its disk

@@ -11,10 +11,12 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from types import ModuleType
 
-_OWN_FOLDER = os.path.dirname(os.path.dirname(os.path.realpath(__file__)))
+OWN_FOLDER = os.path.dirname(os.path.dirname(os.path.realpath(__file__)))
+"""The folder that holds Paxoscope's packages."""
+
 _STANDARD_LIBRARY = os.path.dirname(os.__file__)
 
-_FIRST = (_STANDARD_LIBRARY, os.path.join(_STANDARD_LIBRARY, "lib-dynload"), _OWN_FOLDER)
+OWN_SEARCH_PATH = (_STANDARD_LIBRARY, os.path.join(_STANDARD_LIBRARY, "lib-dynload"), OWN_FOLDER)
 """Paxoscope's folder follows the standard library, because users may work in a checkout."""
 
 
@@ -23,8 +25,8 @@ def search_current_folder_last() -> None:
     with suppress(OSError):  # The folder was deleted.
         if sys.path[0] == os.getcwd():
             folder = sys.path.pop(0)
-            if folder == _OWN_FOLDER:  # A job or a bundle runs its own code, not the installed one.
-                sys.path[:0] = _FIRST
+            if folder == OWN_FOLDER:  # A job or a bundle runs its own code, not the installed one.
+                sys.path[:0] = OWN_SEARCH_PATH
             else:
                 sys.path.append(folder)
 
@@ -40,7 +42,7 @@ def without_users_code() -> Iterator[None]:
     path = sys.path
     safe_path = os.environ.get("PYTHONSAFEPATH", "")
     sys.modules["__main__"] = ModuleType("__main__")
-    sys.path = [*_FIRST, *path]
+    sys.path = [*OWN_SEARCH_PATH, *path]
     os.environ["PYTHONSAFEPATH"] = "1"  # It applies until a process has received `sys.path`.
     try:
         yield

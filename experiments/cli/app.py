@@ -788,13 +788,18 @@ def grade(
     csv_file: Annotated[
         Path | None, option("FILE", "Also write the grades as CSV.", "--csv", dir_okay=False)
     ] = None,
+    no_sandbox: Annotated[
+        bool, typer.Option("--no-sandbox", help="Give the solutions your files and network.")
+    ] = False,
 ) -> int:
     """Grade exercise solutions. Exit with 1 if one fails."""
     from experiments.cli import grade as command
-    from experiments.extras.teaching.exercises.limited_judge import Limits
+    from experiments.extras.teaching.exercises.judge_process import Limits
 
     limits = Limits(seconds, memory_mb)
-    return command.grade(files, limits, json_file, hint, exercise=exercise, csv_file=csv_file)
+    return command.grade(
+        files, limits, json_file, hint, exercise=exercise, csv_file=csv_file, no_sandbox=no_sandbox
+    )
 
 
 @app.command(rich_help_panel=_TEACH)

@@ -6,7 +6,8 @@ collect and judge the submissions. This module prints and saves the verdicts.
 
 import os
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 import msgspec
@@ -16,13 +17,24 @@ from rich.text import Text
 
 from actors.notation.spelling import did_you_mean
 from experiments.cli import options
-from experiments.errors import EXIT_FAILED, ArgumentError
+from experiments.errors import EXIT_FAILED, ArgumentError, InputError
 from experiments.extras.checking.case_options import playground_address, playground_command
 from experiments.extras.teaching.exercises.catalogue import EXERCISES, Exercise, find_exercise
 from experiments.extras.teaching.exercises.grade_sheet import as_csv
 from experiments.extras.teaching.exercises.judge import Verdict, failure
-from experiments.extras.teaching.exercises.limited_judge import Limits, judge_files
-from experiments.extras.teaching.exercises.submitted_files import SubmittedFile, collect
+from experiments.extras.teaching.exercises.judge_process import Limits
+from experiments.extras.teaching.exercises.limited_judge import SANDBOX_TRIAL, judge_files
+from experiments.extras.teaching.exercises.sandbox import (
+    NoSandbox,
+    Python,
+    sandboxed_python,
+    unconfined_python,
+)
+from experiments.extras.teaching.exercises.submitted_files import (
+    SubmittedFile,
+    collect,
+    is_collection,
+)
 from experiments.storage.atomic_files import make_folder, replace_file
 from experiments.terminal import Terminal
 
@@ -49,6 +61,7 @@ def grade(
     *,
     exercise: str | None = None,
     csv_file: Path | None = None,
+    no_sandbox: bool = False,
 ) -> int:
     """Judge files, folders and zip files, print a table, and return the exit code.
 
@@ -58,10 +71,12 @@ def grade(
         raise ArgumentError("csv", csv_file, "must differ from the --json file")
     chosen_exercise = None if exercise is None else _look_up_exercise(exercise)
     submitted_files, skipped = collect(files, chosen_exercise)
-    for path in filter(None, (json_file, csv_file)):
-        make_folder(path.parent)
+    runs_code = not all(submitted.problem for submitted in submitted_files)
     console = Terminal()
-    verdicts = _judge_all(submitted_files, limits, chosen_exercise, console)
+    with _choose_python(files, wants_sandbox=runs_code and not no_sandbox) as python:
+        for path in filter(None, (json_file, csv_file)):
+            make_folder(path.parent)
+        verdicts = _judge_all(submitted_files, limits, python, chosen_exercise, console)
     paths = [*(submitted.path for submitted in submitted_files), *skipped]
     common_folder = os.path.commonpath([os.path.dirname(os.path.abspath(path)) for path in paths])
     for skipped_path in skipped:
@@ -92,9 +107,33 @@ def _look_up_exercise(text: str) -> Exercise:
     raise ArgumentError("exercise", text, expected + did_you_mean(text, names))
 
 
+@contextmanager
+def _choose_python(paths: Sequence[Path], *, wants_sandbox: bool) -> Iterator[Python]:
+    """Yield the Python that runs the submissions in `paths`.
+
+    If no sandbox works, only files that the user has named run. Raise InputError for other paths.
+    """
+    with ExitStack() as stack:
+        python = unconfined_python()
+        try:
+            if wants_sandbox:
+                python = stack.enter_context(sandboxed_python(SANDBOX_TRIAL))
+        except NoSandbox as reason:
+            if collection := next(filter(is_collection, paths), None):
+                raise InputError(
+                    f"{collection}: no sandbox works here ({reason}); set up bubblewrap on Linux, "
+                    "or add --no-sandbox to give students' code your files and network"
+                ) from reason
+            options.note(
+                f"no sandbox works here ({reason}), so the code has your files and network"
+            )
+        yield python
+
+
 def _judge_all(
     submitted_files: Sequence[SubmittedFile],
     limits: Limits,
+    python: Python,
     exercise: Exercise | None,
     console: Terminal,
 ) -> Mapping[SubmittedFile, Verdict]:
@@ -109,7 +148,7 @@ def _judge_all(
     columns = (BarColumn(), MofNCompleteColumn(), TimeRemainingColumn())
     with Progress(*columns, console=console, transient=True) as progress:
         task = progress.add_task("files", total=len(runnable))
-        for submitted, verdict in judge_files(runnable, limits, exercise):
+        for submitted, verdict in judge_files(runnable, limits, python, exercise):
             verdicts[submitted] = verdict
             progress.advance(task)
     return {

@@ -19,7 +19,12 @@ SIMULATIONS = (
 
 @pytest.mark.system
 @pytest.mark.parametrize(
-    ("package", "command"), [("paxoscope", SIMULATIONS), ("experiments", "grade small_quorum.py")]
+    ("package", "command"),
+    [
+        ("paxoscope", SIMULATIONS),
+        ("experiments", "grade small_quorum.py"),
+        ("experiments", "grade small_quorum.py --no-sandbox"),
+    ],
 )
 def test_commands_and_their_workers_ignore_modules_of_the_working_folder(
     package: str, command: str, tmp_path: Path
@@ -28,7 +33,8 @@ def test_commands_and_their_workers_ignore_modules_of_the_working_folder(
         (tmp_path / f"{name}.py").write_text("raise SystemExit(f'{__file__} was imported')")
     shutil.copy(ROOT / "tests/released/program/small_quorum.py", tmp_path)
     ended = run(*command.split(), program=[sys.executable, "-m", package], folder=tmp_path)
-    assert (ended.code, ended.err) == (0, ""), ended.out
+    errors = [line for line in ended.err.splitlines() if "no sandbox works" not in line]
+    assert (ended.code, errors) == (0, []), ended.out
 
 
 def test_the_parent_process_keeps_its_environment_and_search_path() -> None:

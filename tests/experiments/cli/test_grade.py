@@ -87,6 +87,18 @@ def test_verdicts_do_not_depend_on_the_order_of_sets(tmp_path: Path) -> None:
     assert usual.stdout.decode().strip() in shown.output
 
 
+@pytest.mark.system
+def test_a_file_that_prints_is_judged_and_one_that_floods_its_output_fails(tmp_path: Path) -> None:
+    flood = "from dataclasses import sys\nwhile True: sys.modules['os'].write(1, bytes(1000))"
+    (tmp_path / "lost_message.py").write_text("print('x' * 10**6)\nraise ValueError('at the end')")
+    (tmp_path / "busy_leader.py").write_text(flood)
+    paths = [str(tmp_path / name) for name in ("lost_message.py", "busy_leader.py")]
+    CliRunner().invoke(app, ["grade", *paths, f"--json={tmp_path / 'all.json'}"])
+    printing, flooding = json.loads((tmp_path / "all.json").read_text())
+    assert "at the end" in printing["reason"]
+    assert "crashed" in flooding["reason"]
+
+
 def test_a_missing_file_is_refused_before_any_is_judged(tmp_path: Path) -> None:
     shown = CliRunner().invoke(app, ["grade", str(tmp_path / "nobody.py")])
     assert "nobody.py: no such file" in shown.output
@@ -115,7 +127,7 @@ def test_a_student_gets_a_hint_and_a_link_to_the_failure(
 ) -> None:
     monkeypatch.chdir(tmp_path)
     CliRunner().invoke(app, ["exercises", "."])
-    shown = CliRunner().invoke(app, ["grade", "busy_leader.py", "--hint", "2"])
+    shown = CliRunner().invoke(app, ["grade", "busy_leader.py", "--hint", "2", "--no-sandbox"])
     assert shown.exit_code == 1
     exercise = find_exercise("", "busy_leader")
     assert exercise is not None
@@ -134,6 +146,7 @@ def test_a_course_zip_file_becomes_a_grade_sheet(tmp_path: Path) -> None:
     }
     (tmp_path / "all.zip").write_bytes(zipped(files))
     options = ["--exercise", "1", "--csv", str(tmp_path / "grades.csv")]
+    options.append("--no-sandbox")  # This machine may have none.
     shown = CliRunner().invoke(app, ["grade", str(tmp_path / "all.zip"), *options])
     assert shown.exit_code == 1
     rows = csv.DictReader((tmp_path / "grades.csv").read_text("utf-8-sig").splitlines())
@@ -145,7 +158,7 @@ def test_a_course_zip_file_becomes_a_grade_sheet(tmp_path: Path) -> None:
 
 def _shown_for(folder: Path, files: Mapping[str, bytes], *options: str) -> str:
     (folder / "all.zip").write_bytes(zipped(files))
-    arguments = ["grade", str(folder / "all.zip"), *options]
+    arguments = ["grade", str(folder / "all.zip"), "--no-sandbox", *options]
     return CliRunner().invoke(app, arguments, env={"COLUMNS": "200"}).output
 
 

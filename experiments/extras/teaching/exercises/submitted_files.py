@@ -104,6 +104,11 @@ def collect(
     return submitted_files, skipped_paths
 
 
+def is_collection(path: Path) -> bool:
+    """Return whether `collect` searches a path for files, as it does a folder or a zip file."""
+    return path.is_dir() or path.suffix.lower() == ".zip"
+
+
 # --- Reading ------------------------------------------------------------------------------------
 
 _EMPTY_FOLDER_MARKER = "(empty)"
@@ -131,7 +136,7 @@ def _read_argument(path: Path) -> list[SubmittedFile]:
         return list(_read_folder(path))
     if not path.is_file():
         raise InputError(f"{path}: no such file or folder")
-    if path.suffix.lower() != ".zip":
+    if not is_collection(path):
         return [_read_with_limit(str(path), _opener(path), FILE_BYTES_MAX)]
     try:
         with zipfile.ZipFile(path) as archive:
