@@ -1,6 +1,6 @@
 # A head for clients and up to three hosts on AWS, for Ray's cluster launcher: `ray up docs/cluster/aws.yaml`.
 # Only the head runs at first. A sweep starts the hosts that it needs, and they end once they are idle.
-# Run the launcher in the checkout: it copies the current folder to every machine.
+# Run the launcher in the checkout: it copies Paxoscope's code from there to every machine.
 # Enter an image with Python 3.11 or newer as ImageId, because Ray's default has 3.6.
 # This command prints the image of Ubuntu 24.04 (Python 3.12) for a region:
 #   aws ssm get-parameters --region eu-central-1 --output text --query 'Parameters[0].Value' \
@@ -15,19 +15,25 @@ provider:
   region: eu-central-1
   availability_zone: eu-central-1a # One zone: traffic between zones is slower, and is billed.
   cache_stopped_nodes: false
+  # The head keeps a copy of the key. Ray creates this one for the cluster, as ~/.ssh/NAME.pem.
+  key_pair: {key_name: paxoscope-eu-central-1}
 
 auth:
   ssh_user: ubuntu
 
+# Four machines need 32 vCPUs of the region's quota "Running On-Demand Standard (A, C, D, H, I, M, R,
+# T, Z) instances". A new account may have fewer. This command prints yours:
+#   aws service-quotas get-service-quota --region eu-central-1 --service-code ec2 --quota-code L-1216C47A
 max_workers: 3 # For more hosts, raise it here and below.
 idle_timeout_minutes: 10
 
 available_node_types:
   head:
     node_config:
-      # 32 vCPUs, for a sustained 12.5 Gbit/s. The cheaper c6a.xlarge has "up to" 12.5 Gbit/s: once its
-      # network credits run out, it drops to 1.562 Gbit/s, so a link can slow down during a sweep.
-      InstanceType: &type c6a.8xlarge
+      # 8 vCPUs, and a burstable link: up to 12.5 Gbit/s while its credits last, then 3.125 Gbit/s.
+      # So the peaks of `leader_link` can drop during a sweep. c6a.8xlarge sustains 12.5 Gbit/s, but
+      # four of them need a quota of 128 vCPUs.
+      InstanceType: &type c6a.2xlarge
       ImageId: &image ami-PUT-YOURS-HERE # See above.
       BlockDeviceMappings: &disk [{DeviceName: /dev/sda1, Ebs: {VolumeSize: 30, VolumeType: gp3}}]
     resources: {}
@@ -45,8 +51,24 @@ head_node_type: head
 
 file_mounts:
   "~/paxoscope-source": "."
-# Without its slash, "/results" would also match the package experiments/results.
-rsync_exclude: ["/.git", "/.venv", "/.*_cache", "/build", "/results", "/cluster-results"]
+  "~/paxoscope-source/docs/cluster/node.sh": docs/cluster/node.sh
+  "~/paxoscope-source/docs/cluster/prepare.sh": docs/cluster/prepare.sh
+  "~/paxoscope-source/.ray-up-exclude": .ray-up-exclude # If it is missing, `ray up` fails.
+# That file excludes the whole checkout, and the patterns with "+" include what the installation needs.
+# Other transfers, such as `ray rsync-down`, stay complete.
+rsync_filter: [.ray-up-exclude]
+rsync_exclude: [
+  + /pyproject.toml, + /constraints.txt, + /README.md, + /LICENSE,
+  + /actors/, + /dashboards/, + /experiments/, + /paxoscope/, "+ /*/[a-z]*/", "+ /*/**/[a-z]*/",
+  "+ /*/[!.]*.py", "+ /*/**/[!.]*.py", + /*/py.typed,
+  + /dashboards/**.css, + /dashboards/**.html, + /dashboards/**.js,
+  + /dashboards/grafana/paxoscope.json, + /dashboards/playground/site/pyodide-lock.json,
+  + /experiments/suites/**.toml, + /experiments/suite/evaluations.toml,
+  + /experiments/schema/columns.toml, + /experiments/model/validation.json,
+  + /experiments/reproduction/validation.toml, + /experiments/reproduction/real_hosts/measurement.json,
+  + /experiments/storage/*_readme.txt, + /experiments/storage/repeat.sh,
+  + /experiments/text/methods/references.bib,
+]
 
 setup_commands:
   - cloud-init status --wait > /dev/null || true # It may still be installing.

@@ -1,7 +1,7 @@
 # Four machines of your own, for Ray's cluster launcher: `ray up docs/cluster/on-premises.yaml`.
 # Three run the hosts, and one the clients. If you have only three, remove a worker: the clients then join a host.
-# Enter their addresses, your user and your key. Each needs rsync, and the same Python 3.x (3.11 or newer) with venv.
-# Run the launcher in the checkout: it copies the current folder to every machine.
+# Enter their addresses and your user. Each needs rsync, and the same Python 3.x (3.11 or newer) with venv.
+# Run the launcher in the checkout: it copies Paxoscope's code from there to every machine.
 cluster_name: paxoscope
 # Anyone who can connect to Ray can run code on it. The launcher creates ~/.ray/auth_token if it is
 # missing, and copies it to every machine. This needs Ray 2.61 or newer.
@@ -15,12 +15,31 @@ provider:
 
 auth:
   ssh_user: paxoscope
-  ssh_private_key: ~/.ssh/id_ed25519 # Without a passphrase: the head starts the others with a copy.
+  # The head keeps a copy of this key, to start the others. So create one for these machines only:
+  #   ssh-keygen -t ed25519 -N '' -f ~/.ssh/paxoscope
+  #   ssh-copy-id -i ~/.ssh/paxoscope USER@MACHINE
+  ssh_private_key: ~/.ssh/paxoscope
 
 file_mounts:
   "~/paxoscope-source": "."
-# Without its slash, "/results" would also match the package experiments/results.
-rsync_exclude: ["/.git", "/.venv", "/.*_cache", "/build", "/results", "/cluster-results"]
+  "~/paxoscope-source/docs/cluster/node.sh": docs/cluster/node.sh
+  "~/paxoscope-source/docs/cluster/prepare.sh": docs/cluster/prepare.sh
+  "~/paxoscope-source/.ray-up-exclude": .ray-up-exclude # If it is missing, `ray up` fails.
+# That file excludes the whole checkout, and the patterns with "+" include what the installation needs.
+# Other transfers, such as `ray rsync-down`, stay complete.
+rsync_filter: [.ray-up-exclude]
+rsync_exclude: [
+  + /pyproject.toml, + /constraints.txt, + /README.md, + /LICENSE,
+  + /actors/, + /dashboards/, + /experiments/, + /paxoscope/, "+ /*/[a-z]*/", "+ /*/**/[a-z]*/",
+  "+ /*/[!.]*.py", "+ /*/**/[!.]*.py", + /*/py.typed,
+  + /dashboards/**.css, + /dashboards/**.html, + /dashboards/**.js,
+  + /dashboards/grafana/paxoscope.json, + /dashboards/playground/site/pyodide-lock.json,
+  + /experiments/suites/**.toml, + /experiments/suite/evaluations.toml,
+  + /experiments/schema/columns.toml, + /experiments/model/validation.json,
+  + /experiments/reproduction/validation.toml, + /experiments/reproduction/real_hosts/measurement.json,
+  + /experiments/storage/*_readme.txt, + /experiments/storage/repeat.sh,
+  + /experiments/text/methods/references.bib,
+]
 
 setup_commands:
   - python3 -m venv ~/paxoscope-env

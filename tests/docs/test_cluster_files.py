@@ -12,20 +12,23 @@ import pytest
 import ray
 import yaml
 from packaging.version import Version
+from ray.autoscaler._private.command_runner import SSHCommandRunner
 from ray.autoscaler._private.local.config import get_state_path
-from ray.autoscaler._private.util import prepare_config, validate_config
+from ray.autoscaler._private.util import hash_runtime_conf, prepare_config, validate_config
 
 import paxoscope
+from experiments.storage.source_files import tracked_files
 from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite
+from tests.docs.pages import read
+from tests.support.checkout import clone_with_secrets, files_with_secret
 from tests.support.cloud import assert_scales_from_zero
 from tests.support.command_parser import parse
 from tests.support.results.single_run import row_of, tables
 
 ROOT = Path(__file__).parents[2]
 FILES = sorted(ROOT.glob("docs/cluster/*.yaml"))
-SUSTAINED_VCPUS = {"c6a.8xlarge": 32}
-"""The vCPUs of instance types whose bandwidth AWS states without "up to"."""
+VCPUS = {"c6a.2xlarge": 8, "c6a.8xlarge": 32}
 
 
 def _config(path: Path) -> dict[str, Any]:
@@ -159,15 +162,28 @@ def test_the_file_for_local_machines_has_one_for_the_clients() -> None:
     assert len(_config(ROOT / "docs/cluster/on-premises.yaml")["provider"]["worker_ips"]) == 3
 
 
-def test_no_node_on_aws_has_burstable_bandwidth() -> None:
+def test_the_cluster_on_aws_fits_into_a_quota_of_32_vcpus() -> None:
     types = _config(ROOT / "docs/cluster/aws.yaml")["available_node_types"].values()
-    assert {each["node_config"]["InstanceType"] for each in types} <= SUSTAINED_VCPUS.keys()
+    vcpus = [
+        each.get("max_workers", 1) * VCPUS[each["node_config"]["InstanceType"]] for each in types
+    ]
+    assert sum(vcpus) <= 32
+
+
+def test_each_cluster_has_a_key_of_its_own() -> None:
+    """Ray leaves a copy of the key on the head."""
+    aws, on_premises = map(_config, FILES)
+    assert "ssh_private_key" not in aws["auth"]
+    assert aws["provider"]["key_pair"]["key_name"].startswith("paxoscope")
+    key = on_premises["auth"]["ssh_private_key"]
+    assert Path(key).name == "paxoscope"
+    assert f"-f {key}\n" in read("guides/cluster.md")
 
 
 def test_the_hosts_on_aws_scale_from_zero(monkeypatch: pytest.MonkeyPatch) -> None:
     config = _config(ROOT / "docs/cluster/aws.yaml")
     for node_type in config["available_node_types"].values():  # `ray up` asks AWS for the vCPUs.
-        node_type["resources"] = {"CPU": SUSTAINED_VCPUS[node_type["node_config"]["InstanceType"]]}
+        node_type["resources"] = {"CPU": VCPUS[node_type["node_config"]["InstanceType"]]}
     assert "autoscaler_v2=0" not in str(config)
     assert_scales_from_zero(config, monkeypatch)
 
@@ -190,24 +206,39 @@ def test_every_node_is_prepared_and_starts_ray_in_its_environment(path: Path) ->
 
 
 @pytest.mark.parametrize("path", FILES, ids=lambda path: path.stem)
-def test_exclusions_apply_only_to_the_top_of_the_checkout(path: Path) -> None:
-    """Without a leading slash, rsync matches a name at any depth."""
-    assert all(pattern.startswith("/") for pattern in _config(path)["rsync_exclude"])
+def test_the_launcher_fails_in_a_folder_that_is_no_checkout(
+    path: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Nothing would exclude that folder's files. Ray hashes all mounts before it copies one."""
+    monkeypatch.chdir(tmp_path)
+    with pytest.raises(FileNotFoundError, match="ray-up-exclude"):
+        hash_runtime_conf(_config(path)["file_mounts"], None, [])
+
+
+def _transfer(path: Path, source: Path, target: Path) -> set[Path]:
+    """Copy a folder as Ray does with a cluster file, and return the files that arrive."""
+    filters = SSHCommandRunner._create_rsync_filter_args(None, _config(path))
+    subprocess.run(["rsync", "-a", *filters, f"{source}/", f"{target}/"], check=True)
+    return {each.relative_to(target) for each in target.rglob("*") if each.is_file()}
 
 
 @pytest.mark.system
 @pytest.mark.skipif(not shutil.which("rsync"), reason="needs rsync")
 @pytest.mark.parametrize("path", FILES, ids=lambda path: path.stem)
-def test_nodes_get_the_source_but_no_results(path: Path, tmp_path: Path) -> None:
-    for name in (
-        "experiments/storage/store.py",
-        "results/demo/suite.toml",
-        ".venv/a",
-        ".git/a",
-    ):
-        (file := tmp_path / "here" / name).parent.mkdir(parents=True)
-        file.touch()
-    excluded = [f"--exclude={pattern}" for pattern in _config(path)["rsync_exclude"]]
-    subprocess.run(["rsync", "-a", *excluded, "./", "../there/"], cwd=tmp_path / "here", check=True)
-    copied = [each for each in (tmp_path / "there").rglob("*") if each.is_file()]
-    assert copied == [tmp_path / "there/experiments/storage/store.py"]
+def test_nodes_get_every_file_of_the_packages_and_no_secret(path: Path, tmp_path: Path) -> None:
+    """If a new data file is missing, add it to `rsync_exclude` in both cluster files."""
+    clone = clone_with_secrets(tmp_path / "clone")
+    for_pip = map(Path, ("pyproject.toml", "constraints.txt", "README.md", "LICENSE"))
+    assert _transfer(path, clone, tmp_path / "node") == {*tracked_files(clone), *for_pip}
+    assert files_with_secret(tmp_path / "node") == []
+
+
+@pytest.mark.system
+@pytest.mark.skipif(not shutil.which("rsync"), reason="needs rsync")
+@pytest.mark.parametrize("path", FILES, ids=lambda path: path.stem)
+def test_results_are_fetched_whole(path: Path, tmp_path: Path) -> None:
+    files = {Path("demo/.hidden"), Path("build/runs.parquet"), Path("experiments/a/report.html")}
+    for file in files:
+        (tmp_path / "head" / file).parent.mkdir(parents=True)
+        (tmp_path / "head" / file).touch()
+    assert _transfer(path, tmp_path / "head", tmp_path / "here") == files

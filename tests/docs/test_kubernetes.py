@@ -160,6 +160,16 @@ def test_the_image_has_the_tested_version_of_ray() -> None:
     assert {*images} == {f"REGISTRY/paxoscope:{__version__}"}
 
 
+def test_the_image_holds_no_file_of_the_checkout_but_what_pip_installs() -> None:
+    """Only the last stage becomes the image. What it mounts is in no layer."""
+    base, checkout, image = re.split(r"\nFROM ", (FOLDER / "Dockerfile").read_text())[1:]
+    assert image.split()[0] == base.split()[2]
+    assert re.findall(r"^[A-Z]+", base + image, re.MULTILINE) == ["RUN"]
+    copied = re.findall(r"^COPY \S+ (\S+)", checkout, re.MULTILINE)
+    _comment, *ignored = (FOLDER.parents[2] / ".dockerignore").read_text().splitlines()
+    assert ignored == ["*", *(f"!{name}" for name in copied)]
+
+
 def test_pods_resolve_the_head_also_on_the_network_of_their_machines() -> None:
     assert {pod["spec"]["dnsPolicy"] for pod in PODS} == {"ClusterFirstWithHostNet"}
     text = (FOLDER / "rayjob.yaml").read_text().replace("&host_network false", "&host_network true")

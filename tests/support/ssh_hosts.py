@@ -43,8 +43,8 @@ POLL_S = 0.05
 OPEN_FILES = 1024
 """The soft limit of most distributions."""
 
-KEY = ".ssh/id_ed25519"
-"""The laptop's key, in its home folder."""
+KEY = ".ssh/paxoscope"
+"""The laptop's key for the hosts, in its home folder."""
 
 _TOOLS = ("ssh", "ssh-keygen", "rsync", "bash", "nft")
 

@@ -1,9 +1,14 @@
-# Paxoscope in Ray's own image. In the checkout:
+# Paxoscope in Ray's own image. In the checkout, with BuildKit (the default since Docker 23):
 #   docker build -t REGISTRY/paxoscope:1.2.0 -f docs/cluster/kubernetes/Dockerfile .
 # Ray has the version of constraints.txt.
-FROM rayproject/ray:2.61.0-py311
+FROM rayproject/ray:2.61.0-py311 AS ray
+
+# This stage is no part of the image: .git holds the whole history, and perhaps credentials.
+FROM ray AS checkout
+COPY --chown=ray:users .git /checkout/paxoscope.git
+COPY --chown=ray:users constraints.txt /checkout/
 
 # pip installs the last commit and records it, so that each result names its code.
-COPY --chown=ray:users .git /home/ray/paxoscope.git
-COPY --chown=ray:users constraints.txt /home/ray/
-RUN pip install --no-cache-dir -c constraints.txt git+file:///home/ray/paxoscope.git
+FROM ray
+RUN --mount=type=bind,from=checkout,source=/checkout,target=/checkout \
+    pip install --no-cache-dir -c /checkout/constraints.txt git+file:///checkout/paxoscope.git

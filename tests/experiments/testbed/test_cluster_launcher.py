@@ -30,6 +30,7 @@ from experiments.testbed import ray_start
 from tests.docs.pages import blocks, names, read, section
 from tests.experiments.testbed import TIMEOUT_S
 from tests.support import ssh_hosts
+from tests.support.checkout import SECRET, clone_with_secrets, files_with_secret
 from tests.support.guardian import if_abandoned
 from tests.support.ssh_hosts import KEY, LAPTOP, SshHosts
 
@@ -39,8 +40,6 @@ ROOT = Path(__file__).parents[3]
 BIN = Path(sys.executable).parent
 WHEELS = Path(sys.prefix) / "wheels"
 CLUSTER_FILE = "docs/cluster/on-premises.yaml"
-CHECKOUT = ("actors", "dashboards", "docs/cluster", "experiments", "paxoscope")
-FILES = ("pyproject.toml", "constraints.txt", "README.md", "LICENSE")
 
 REPRODUCTION_S = 3600
 """The timeout for the quick reproduction, beside other tests on a slow machine."""
@@ -112,15 +111,11 @@ asyncio.run(main(*sys.argv[1:]))
 
 
 class Laptop:
-    """A checkout on the laptop of a test bed, whose cluster file names its three or four hosts."""
+    """A clone with secrets on a test bed's laptop, whose cluster file names three or four hosts."""
 
     def __init__(self, hosts: SshHosts) -> None:
         self.hosts = hosts
-        self.checkout = hosts.home(LAPTOP) / "paxoscope"
-        for name in CHECKOUT:
-            shutil.copytree(ROOT / name, self.checkout / name)
-        for name in FILES:
-            shutil.copy(ROOT / name, self.checkout)
+        self.checkout = clone_with_secrets(hosts.home(LAPTOP) / "paxoscope")
         if len(hosts.names) == 3:
             self.edit_cluster_file(", 192.0.2.13", "")
         for number, host in enumerate(hosts.names):
@@ -238,7 +233,8 @@ def job_id() -> Iterator[str]:
 
 def test_a_host_sees_neither_our_processes_nor_our_ray(hosts: SshHosts) -> None:
     """So the `ray stop` of a cluster file reaches nothing outside of its host."""
-    options = ["-o", "StrictHostKeyChecking=no", f"{ssh_hosts.USER}@{hosts.address('host-1')}"]
+    options = ["-i", str(hosts.home(LAPTOP) / KEY), "-o", "StrictHostKeyChecking=no"]
+    options.append(f"{ssh_hosts.USER}@{hosts.address('host-1')}")
     asked = "pwd; readlink /proc/self/ns/pid; ls -A /tmp/ray"
     output = subprocess.check_output(hosts.command(LAPTOP, ["ssh", *options, asked]), text=True)
     home, processes = output.splitlines()
@@ -272,6 +268,21 @@ def test_a_key_with_a_passphrase_is_refused_before_ray_starts(laptop: Laptop) ->
     asking = f"env SSH_ASKPASS={home}/ask SSH_ASKPASS_REQUIRE=force"
     assert "without a passphrase" in laptop.run(f"{asking} ray up -y {CLUSTER_FILE}", code=1)
     assert _open_files_of_raylets(laptop.hosts) == []
+
+
+@pytest.mark.long
+def test_a_sweep_runs_but_no_untracked_secret_and_no_personal_key_reaches_a_host(
+    laptop: Laptop,
+) -> None:
+    (laptop.hosts.home(LAPTOP) / ".ssh/id_ed25519").write_text(SECRET)
+    laptop.run(f"ray up -y {CLUSTER_FILE}")
+    assert laptop.sweep()[1] == [3]
+    for host in laptop.hosts.names:
+        home = laptop.hosts.home(host)
+        assert (home / "paxoscope-source/actors/__init__.py").is_file()
+        assert files_with_secret(home.parent) == []  # With its folders for Ray and temporary files.
+        assert [*home.rglob(".git")] == []
+    assert laptop.hosts.packets_to_outside() == 0
 
 
 @pytest.mark.long
