@@ -1,37 +1,17 @@
 """Writes to standard output and standard error without ever raising an error.
 
-Characters that the encoding lacks get substitutes. If writing fails, as into a closed pipe or onto
-a full disk, the command goes on, so that it still stores its results.
+Commands write UTF-8 in every locale. If writing fails, as into a closed pipe or onto a full disk,
+the command goes on, so that it still stores its results.
 """
 
 import os
 import sys
-import unicodedata
 from collections.abc import Iterator
 from contextlib import contextmanager
+from io import TextIOWrapper
 from typing import Any, TextIO, cast
 
 from experiments.errors import EXIT_USAGE
-
-_STAND_INS = {
-    # One character where that keeps the meaning, so that the columns of tables stay aligned.
-    "\N{GREATER-THAN OR EQUAL TO}": ">",
-    "\N{LESS-THAN OR EQUAL TO}": "<",
-    "\N{ALMOST EQUAL TO}": "~",
-    "\N{DAGGER}": "!",
-    "\N{FULL BLOCK}": "#",
-    "\N{LIGHT SHADE}": ".",
-    "\N{MICRO SIGN}": "u",
-    "\N{GREEK SMALL LETTER MU}": "u",
-    "\N{MULTIPLICATION SIGN}": "x",
-    "\N{MINUS SIGN}": "-",
-    "\N{EN DASH}": "-",
-    "\N{EM DASH}": "-",
-    "\N{LEFT DOUBLE QUOTATION MARK}": '"',
-    "\N{RIGHT DOUBLE QUOTATION MARK}": '"',
-    "\N{PLUS-MINUS SIGN}": "+-",
-    "\N{INFINITY}": "inf",
-}
 
 
 class TolerantStream:
@@ -43,10 +23,10 @@ class TolerantStream:
         """Why output was lost, if any was."""
 
     def write(self, text: str) -> int:
-        """Write text, with substitutes for characters that the encoding lacks."""
-        printable = text if text.isascii() else "".join(map(self._printable, text))
+        """Write text, with a backslash escape for each character that the encoding lacks."""
+        encoding = self._stream.encoding or "utf-8"
         with self._recording_failure():
-            self._stream.write(printable)
+            self._stream.write(text.encode(encoding, "backslashreplace").decode(encoding))
         return len(text)
 
     def flush(self) -> None:
@@ -56,15 +36,6 @@ class TolerantStream:
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._stream, name)
-
-    def _printable(self, sign: str) -> str:
-        # This handler restores the bytes of a file name. Others would hide a lost character.
-        errors = "surrogateescape" if self._stream.errors == "surrogateescape" else "strict"
-        try:
-            sign.encode(self._stream.encoding, errors)
-        except UnicodeEncodeError:
-            return _stand_in(sign)
-        return sign
 
     @contextmanager
     def _recording_failure(self) -> Iterator[None]:
@@ -82,6 +53,9 @@ def tolerant_output() -> Iterator[None]:
     pipe, as `head` does, has lost nothing.
     """
     streams = sys.stdout, sys.stderr
+    for stream in streams:
+        if isinstance(stream, TextIOWrapper):
+            stream.reconfigure(encoding="utf-8")
     # A stream is None if it was closed when Python started.
     with open(os.devnull, "w", encoding="utf-8") as null_device:
         output, errors = (TolerantStream(stream or null_device) for stream in streams)
@@ -96,15 +70,7 @@ def tolerant_output() -> Iterator[None]:
             raise SystemExit(end.code or EXIT_USAGE) from None
         finally:
             sys.stdout, sys.stderr = streams
-            for stream in (output, errors):
-                stream.flush()
-                if stream.failure:  # Otherwise Python tries the buffer again when it exits.
-                    os.dup2(null_device.fileno(), stream.fileno())
-
-
-def _stand_in(sign: str) -> str:
-    """Return ASCII for a character: a lookalike, its unaccented letter, or else its escape."""
-    if sign in _STAND_INS:
-        return _STAND_INS[sign]
-    without_accents = unicodedata.normalize("NFKD", sign).encode("ascii", "ignore")
-    return (without_accents or sign.encode("ascii", "backslashreplace")).decode()
+            for tolerant in (output, errors):
+                tolerant.flush()
+                if tolerant.failure:  # Otherwise Python tries the buffer again when it exits.
+                    os.dup2(null_device.fileno(), tolerant.fileno())

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from experiments.errors import EXIT_FAILED, EXIT_USAGE
-from experiments.output_streams import TolerantStream, tolerant_output
+from experiments.output_streams import tolerant_output
 from experiments.terminal import Terminal
 from tests.support.command import Command
 
@@ -26,28 +26,21 @@ duration_s = 0.2
 """
 
 
-@pytest.mark.parametrize(
-    ("encoding", "errors", "text", "written"),
-    [
-        ("ascii", "strict", "≥5 ±1 µs, Żur…", b">5 +-1 us, Zur..."),
-        ("ascii", "backslashreplace", "5 µs 実", rb"5 us \u5b9f"),
-        ("latin-1", "strict", "≥5 µs", b">5 \xb5s"),
-        ("ascii", "surrogateescape", "µ \udcff", b"u \xff"),
-        ("utf-8", "strict", "≥ \udcff", "≥ \\udcff".encode()),
-    ],
-)
-def test_only_characters_that_an_encoding_lacks_get_a_stand_in(
-    encoding: str, errors: str, text: str, written: bytes
+@pytest.mark.parametrize("encoding", ["ascii", "latin-1", "utf-8"])
+def test_a_command_writes_its_marks_in_utf_8_in_every_locale(
+    encoding: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    stream = TextIOWrapper(BytesIO(), encoding, errors)
-    print(text, end="", file=TolerantStream(stream), flush=True)
-    assert stream.buffer.getvalue() == written
+    stream = TextIOWrapper(BytesIO(), encoding)
+    monkeypatch.setattr(sys, "stdout", stream)
+    with tolerant_output():
+        Terminal().print("≥5 ±1 µs† \udcff")  # The last is a byte of a file name.
+    assert stream.buffer.getvalue() == "≥5 ±1 µs† \\udcff\n".encode()
 
 
-def test_the_terminal_of_a_users_program_has_stand_ins() -> None:
-    stream = TextIOWrapper(BytesIO(), "ascii")
-    Terminal(file=stream).print("5 µs")
-    assert stream.buffer.getvalue() == b"5 us\n"
+def test_a_users_program_keeps_its_encoding_and_loses_no_mark() -> None:
+    stream = TextIOWrapper(BytesIO(), "latin-1")
+    Terminal(file=stream).print("≥5 µs")
+    assert stream.buffer.getvalue() == b"\\u22655 \xb5s\n"
 
 
 @pytest.mark.parametrize(
@@ -78,5 +71,5 @@ def test_a_run_in_an_ascii_locale_writes_its_report(tmp_path: Path) -> None:
     (tmp_path / "suite.toml").write_text(SUITE, encoding="utf-8")
     ended = Command("run", "suite.toml", "--out=out", folder=tmp_path, environment=ASCII).ended()
     assert (ended.code, ended.err) == (0, "")
-    assert ">5 us" in ended.out
+    assert "≥5 µs" in ended.out
     assert "µs" in (tmp_path / "out" / "report.html").read_text("utf-8")
