@@ -2,20 +2,21 @@
 
 `read_blocks` has three steps, each with its section below:
 
-- Layout: find the encoding, the delimiter and the header, whose columns may have other names.
+- Layout: find the delimiter and the header, whose columns may have other names.
 - Rows and cells: Arrow reads the rows in blocks, which become arrays of numbers.
 - Errors: if a block is invalid, the slower `csv` module reads it again, to report the line.
 """
 
 import csv
-import io
+import json
 import re
+import shutil
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import suppress
-from itertools import chain, islice
+from contextlib import contextmanager, suppress
+from itertools import islice
 from tempfile import NamedTemporaryFile
-from typing import NamedTuple
+from typing import NamedTuple, TextIO
 
 import numpy as np
 import pyarrow as pa
@@ -23,6 +24,7 @@ import pyarrow.compute as pc
 from numpy.typing import NDArray
 from pyarrow.csv import ConvertOptions, ParseOptions, ReadOptions, open_csv
 
+from actors.notation.text_files import decode
 from actors.protocols.config import REQUEST_BYTES_MAX
 from actors.protocols.request_batch import U32, Bytes, U32s
 from actors.services.kv_commands import Operation
@@ -41,57 +43,44 @@ class Block(NamedTuple):
     counts: U32s | None
     """How many requests each row stands for, if the file has a column for that."""
 
-    def without_first(self, rows: int) -> "Block":
-        """Return the block without its first rows."""
-        counts = None if self.counts is None else self.counts[rows:]
-        return Block(self.operations[rows:], self.keys[rows:], self.value_bytes[rows:], counts)
-
 
 def read_blocks(path: str) -> Iterator[Block]:
     """Yield all rows in order, in blocks; raise ValueError with the line of an invalid row."""
-    layout = _find_header(path)
+    with open(path, "rb") as file:
+        head = file.read(_HEAD_BYTES)
+    encoding = json.detect_encoding(head)
+    layout = _find_header(decode(head, errors="replace"))
     rows_done = 0
     try:
-        for block in _blocks_of_any_file(path, layout):
-            yield block
-            rows_done += len(block.keys)
+        with _in_utf_8(path, encoding) as plain_path:
+            for block in _blocks(plain_path, layout):
+                yield block
+                rows_done += len(block.keys)
     except ValueError as error:  # Includes Arrow and codec errors.
-        reason = _find_error(path, layout, rows_done) or f"cannot be read: {error}"
+        with open(path, encoding=encoding, errors="replace", newline="") as text:
+            reason = _find_error(text, layout, rows_done) or f"cannot be read: {error}"
         raise ValueError(reason) from error
     pa.default_memory_pool().release_unused()
 
 
-def _blocks_of_any_file(path: str, layout: "_Layout") -> Iterator[Block]:
-    """Yield the rows of a file.
-
-    Arrow can read neither UTF-16 nor lines of spaces. For such a file, continue in a copy in UTF-8
-    without those lines, and skip the rows that were yielded already.
-    """
-    rows_done = 0
-    if layout.encoding == _UTF_8:
-        with suppress(pa.ArrowInvalid):  # A line of spaces has too few cells.
-            for block in _blocks_of_plain_file(path, layout):
-                yield block
-                rows_done += len(block.keys)
-            return
-    with NamedTemporaryFile("w", encoding="utf-8", newline="", prefix="paxoscope-") as copy:
-        with open(path, encoding=layout.encoding, newline="") as file:
-            lines = islice(file, layout.header_line, None)
-            # Arrow skips empty lines, but refuses an empty file.
-            copy.writelines(line if line.strip() else "\n" for line in chain(["\n"], lines))
-        copy.flush()
-        for block in _blocks_of_plain_file(copy.name, layout._replace(header_line=0)):
-            if rows_done < len(block.keys):
-                yield block.without_first(rows_done)
-            rows_done = max(0, rows_done - len(block.keys))
-
-
-def _blocks_of_plain_file(path: str, layout: "_Layout") -> Iterator[Block]:
-    """Yield the rows of a file in UTF-8 that has no lines of spaces.
+@contextmanager
+def _in_utf_8(path: str, encoding: str) -> Iterator[str]:
+    """Yield the path of a file, or of its copy in UTF-8.
 
     Arrow reads ahead in its own threads, so it gets no codec, file or handler of Python's. A thread
     that uses or releases one while the interpreter exits aborts the process.
     """
+    if encoding.startswith("utf-8"):
+        yield path
+        return
+    with NamedTemporaryFile("w", encoding="utf-8", prefix="paxoscope-") as copy:
+        with open(path, encoding=encoding) as original:
+            shutil.copyfileobj(original, copy)
+        copy.flush()
+        yield copy.name
+
+
+def _blocks(path: str, layout: "_Layout") -> Iterator[Block]:
     reader = open_csv(
         path,
         ReadOptions(column_names=layout.columns, skip_rows=layout.header_line),
@@ -124,13 +113,11 @@ _TWITTER_ROW = re.compile(r"\d+,[^,]+,\d+,\d+,\d+,[a-z]+,\d+\s*")
 """The cache traces of Twitter have no header."""
 _HEADER_LINE_MAX = 50
 _HEAD_BYTES = 1 << 16
-_UTF_8 = "utf-8-sig"
 
 
 class _Layout(NamedTuple):
     """How the rows of a file are written."""
 
-    encoding: str
     delimiter: str
     columns: list[str]
     """The name of each column: its key in `_COLUMNS`, or a placeholder if it is not read."""
@@ -143,25 +130,21 @@ class _Layout(NamedTuple):
         return [name for name in _COLUMNS if name in self.columns]
 
 
-def _find_header(path: str) -> _Layout:
+def _find_header(head: str) -> _Layout:
     """Find the line with the names of the columns, in any order and among others."""
-    with open(path, "rb") as file:
-        head = file.read(_HEAD_BYTES)
-    encoding = "utf-16" if head.startswith((b"\xff\xfe", b"\xfe\xff")) else _UTF_8
-    lines = io.StringIO(head.decode(encoding, "replace"), newline=None)
     # If no line has all columns, the error is about the line that has the most.
     problem = _NO_HEADER
     most_required = 0
-    for number, line in zip(range(1, _HEADER_LINE_MAX + 1), lines, strict=False):
+    for number, line in enumerate(head.split("\n")[:_HEADER_LINE_MAX], 1):
         if number == 1 and _TWITTER_ROW.fullmatch(line):
-            return _Layout(encoding, ",", _TWITTER_COLUMNS, 0)
+            return _Layout(",", _TWITTER_COLUMNS, 0)
         for delimiter in ",;\t|":
             cells = next(csv.reader([line], delimiter=delimiter, skipinitialspace=True), [])
             columns = _name_columns(cells)
             missing = [name for name in _REQUIRED if name not in columns]
             if not missing:
                 _check_distinct(cells, columns, number)
-                return _Layout(encoding, delimiter, columns, number)
+                return _Layout(delimiter, columns, number)
             required_present = len(_REQUIRED) - len(missing)
             if len(cells) > 1 and required_present > most_required:
                 most_required = required_present
@@ -342,32 +325,31 @@ def _hash_texts(texts: pa.StringArray) -> Hashes:
 # --- Errors ---------------------------------------------------------------------------------------
 
 
-def _find_error(path: str, layout: _Layout, rows: int) -> str:
+def _find_error(file: TextIO, layout: _Layout, rows: int) -> str:
     """Return what is wrong with the first invalid row after the first `rows`, and its line."""
-    with open(path, encoding=layout.encoding, errors="surrogateescape", newline="") as file:
-        for _ in range(layout.header_line):
-            file.readline()
-        reader = csv.reader(file, delimiter=layout.delimiter)
-        deque(islice(reader, rows), maxlen=0)  # Skips the valid rows.
-        while True:
-            line = layout.header_line + reader.line_num + 1
-            try:
-                _check_row(next(reader), layout)
-            except StopIteration:
-                return ""
-            except csv.Error:
-                return f"line {line}: {_OPEN_QUOTE}"
-            except ValueError as error:
-                return f"line {line}: {error}"
+    reader = csv.reader(islice(file, layout.header_line, None), delimiter=layout.delimiter)
+    deque(islice(reader, rows), maxlen=0)  # Skips the valid rows.
+    while True:
+        line = layout.header_line + reader.line_num + 1
+        try:
+            _check_row(next(reader), layout)
+        except StopIteration:
+            return ""
+        except csv.Error:
+            return f"line {line}: {_OPEN_QUOTE}"
+        except ValueError as error:
+            return f"line {line}: {error}"
 
 
 _OPEN_QUOTE = "has an unclosed quote"
 
 
 def _check_row(cells: list[str], layout: _Layout) -> None:
-    if not any(map(str.strip, cells)):
-        return
     columns = layout.columns
+    if not any(map(str.strip, cells)):
+        if len(cells) in (0, len(columns)):
+            return
+        raise ValueError("has only spaces or separators; remove it")
     if len(cells) != len(columns):
         model_line = max(1, layout.header_line)
         wrong_count = f"must have {len(columns)} cells like line {model_line}, not {len(cells)}"
@@ -376,13 +358,8 @@ def _check_row(cells: list[str], layout: _Layout) -> None:
     if "\n" in row["key"]:
         raise ValueError(_OPEN_QUOTE)
     for name in layout.used:
-        try:
-            row[name].encode()
-        except UnicodeEncodeError:
-            text = row[name].encode(errors="surrogateescape").decode(errors="replace")
-            raise ValueError(
-                f"{name} = {_quote(text)} is not UTF-8: save the file as CSV UTF-8"
-            ) from None
+        if "\N{REPLACEMENT CHARACTER}" in row[name]:
+            raise ValueError(f"{name} = {_quote(row[name])} is not UTF-8: save the file as UTF-8")
     operation = _parse_operation(row["operation"])
     size = _parse_size(row["size"])
     if operation in _WRITES and size == _NO_SIZE:

@@ -162,7 +162,7 @@ def _parse_toml(key: str, text: str) -> Any:
     # `KINDS` lacks misspelt keys, and top-level keys, such as `repeats`. Their
     # values stay text here, and are refused or converted when the suite is read.
     is_text = key not in KINDS or isinstance(KINDS[key], StrType)
-    with suppress(ValueError, RecursionError):
+    with suppress(ValueError):
         value = read_toml(f"value = {text}")["value"]
         if _has_usable_type(value, is_text):
             return value

@@ -21,6 +21,7 @@ from msgspec import Meta
 from msgspec.structs import asdict, replace
 
 from actors.notation.spelling import did_you_mean, find_name, parse_number
+from actors.notation.text_files import decode
 from actors.operating_system import expand_home
 from experiments.errors import InputError
 from experiments.suite.cases import Cases, override
@@ -47,7 +48,7 @@ from experiments.suite.run_config import (
     one_of,
     setting_unit,
 )
-from experiments.suite.toml_text import decode, read_toml
+from experiments.suite.toml_text import read_toml
 from experiments.suite.value_lists import with_commas_restored
 
 _log = logging.getLogger(__name__)
@@ -121,19 +122,8 @@ def _load(path_or_name: str, overrides: Overrides | Sequence[str]) -> tuple[Suit
     except FileNotFoundError as error:
         hint = f"{did_you_mean(path_or_name, built_in)}; `paxoscope list` shows the built-in suites"
         raise InputError(f"{path_or_name}: no such suite or file{hint}") from error
-    except InputError as error:
+    except ValueError as error:
         raise InputError(f"{path_or_name}: {error}") from error
-    except (ValueError, RecursionError) as error:
-        raise InputError(f"{path_or_name}: not valid TOML: {error}{_toml_hint(error)}") from error
-
-
-def _toml_hint(error: Exception) -> str:
-    """Return the usual cause of a tomllib error. These errors differ only in their messages."""
-    if str(error).startswith("Invalid value"):
-        return "; text needs quotes"
-    if str(error).startswith(("Unclosed array", "Expected newline")):
-        return '; a number with a unit or a comma needs quotes, as in "2 kB" or "1,000"'
-    return ""
 
 
 def _is_empty(document: Mapping[str, Any]) -> bool:

@@ -5,7 +5,6 @@ position shows that the previous cell is empty.
 """
 
 import csv
-import io
 import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
@@ -86,11 +85,8 @@ def split_at_spaces(text: str, word: re.Pattern[str]) -> list[Row]:
     return list(_spaced_rows(lines, word))
 
 
-_RULE = re.compile(r"(?=.*(?:--|==|-:|:-|\|-))[\s|:+=-]+|\s*```.*")
-"""A line that only draws a table, or a Markdown code fence."""
-_BOX_DRAWING = str.maketrans(
-    {chr(code): "-" for code in range(0x2500, 0x2580)} | dict.fromkeys("\u2502\u2503\u2551", "|")
-)
+_RULE = re.compile(r"(?=.*(?:--|==|-:|:-|\|-))[\s|:+=-]+")
+"""A line that only draws a table."""
 _EMPHASIS = re.compile(r"\*\*|`")
 _WORDS = re.compile(r"\S+(?: \S+)*")
 _SEVERAL_WORDS = re.compile(r"[^\W\d]+ [^\W\d]")
@@ -98,7 +94,7 @@ _SEVERAL_WORDS = re.compile(r"[^\W\d]+ [^\W\d]")
 
 def _lines(text: str) -> list[str]:
     """Return the lines of a text. Rules become empty, so that all lines keep their numbers."""
-    lines = io.StringIO(text.translate(_BOX_DRAWING), newline=None)
+    lines = text.splitlines(keepends=True)
     return ["\n" if _RULE.fullmatch(line.strip()) else _EMPHASIS.sub("", line) for line in lines]
 
 

@@ -15,11 +15,11 @@ from functools import cache
 from pathlib import Path
 
 from actors.notation.spelling import is_number, parse_number
+from actors.notation.text_files import decode
 from actors.operating_system import expand_home
 from actors.protocols.config import SCANNED_KEYS_MAX
 from actors.services.kv_workload import FIELDS
 from actors.services.workloads import WORKLOADS, Settings
-from experiments.suite.toml_text import decode
 
 _BYTES_MAX = 1 << 16
 _PROPERTY = re.compile(r"^[ \t]*([^#!\s=:]+)[ \t]*[=: \t][ \t]*(.*?)\s*$", re.MULTILINE)
@@ -107,7 +107,7 @@ def expand(setting: str) -> str:
 
 @cache  # A suite is read several times, and should warn once.
 def _expand_text(path: Path, text: str) -> str:
-    given = dict(_PROPERTY.findall(text.replace("\r", "\n")))
+    given = dict(_PROPERTY.findall(text))
     if given.keys().isdisjoint(_DEFAULTS):
         raise ValueError("has none of YCSB's properties, such as readproportion=0.5")
     settings, deviations = _translate(_DEFAULTS | given)

@@ -10,11 +10,11 @@ from itertools import combinations
 from statistics import fmean
 
 from actors.notation import spelling
+from actors.notation.text_files import decode
 from actors.operating_system import expand_home
 from experiments.suite.region_file.cells import Table
 from experiments.suite.region_file.layouts import find_table
 from experiments.suite.region_file.titles import region_name
-from experiments.suite.toml_text import decode, without_colours
 
 FILE_BYTES_MAX = 1_000_000
 """Enough for a matrix of 300 regions."""
@@ -64,7 +64,10 @@ def _read_text(path: str) -> str:
         raise ValueError(f"cannot be read: {error.strerror}") from error
     if len(content) > FILE_BYTES_MAX:
         raise ValueError(f"must have at most {FILE_BYTES_MAX:,} bytes")
-    return spelling.plain(without_colours(decode(content, save_as="CSV UTF-8")))
+    text = decode(content)
+    if re.search("[\x1b\u2502\u2503\u2551]", text):
+        raise ValueError("has a terminal's colour codes or box drawing; save the table as CSV")
+    return spelling.plain(text)
 
 
 def _select_all_regions(table: Table) -> Sequence[str]:

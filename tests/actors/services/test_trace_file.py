@@ -59,7 +59,7 @@ FORMS = {
         "two\nlines", "notes", 1
     ),
     "an empty last column": PLAIN.replace("\n", ",\n"),
-    "empty lines": PLAIN.replace("\n", "\n\n").replace("\n\n", "\n   \n", 2),
+    "empty lines": PLAIN.replace("\n", "\n\n"),
     "empty rows of a spreadsheet": PLAIN.replace("get", ",,\n , ,\nget"),
     "a title": "Requests of Monday\n\n" + PLAIN,
     "the separator in the first line": "sep=;\n" + PLAIN.replace(",", ";"),
@@ -89,11 +89,11 @@ def test_a_trace_may_be_unicode_text_of_excel(tmp_path: Path) -> None:
     assert requests(path) == REQUESTS
 
 
-def test_a_line_of_spaces_after_several_blocks_loses_and_repeats_no_row(tmp_path: Path) -> None:
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
+def test_a_trace_of_several_blocks_loses_and_repeats_no_row(tmp_path: Path, encoding: str) -> None:
     rows = [f"put,{'k' * 200},{size}\n" for size in range(15_000)]
     rows.insert(10, ",,\n")
-    rows.insert(-10, "  \n")
-    (path := tmp_path / "trace.csv").write_text("".join(["operation,key,size\n", *rows]))
+    (path := tmp_path / "trace.csv").write_text("".join(["operation,key,size\n", *rows]), encoding)
     blocks = list(trace_rows.read_blocks(str(path)))
     assert len(blocks) > 2
     assert [size for block in blocks for size in block.value_bytes] == list(range(15_000))
@@ -131,6 +131,7 @@ ERRORS = {
     HEADER + 'get,a,1\nput,"a,1\nget,a,1\n': "line 3: has an unclosed quote",
     HEADER + 'put,"a,1\nget,b",1\nget,a,1\n': "line 2: has an unclosed quote",
     HEADER + 'put,"a,1\n' + "get,a,1\n" * 20_000: "line 2: has an unclosed quote",
+    HEADER + "get,a,1\n  \n": "line 3: has only spaces",
     HEADER + "get,a,n/a\n": "line 2: size = 'n/a' must be",
     HEADER + "put,a,\n": "line 2: size = '' must be",
     HEADER + "put,a,1.5\n": "line 2: size = '1.5' must be",

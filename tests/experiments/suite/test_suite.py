@@ -286,7 +286,8 @@ FILE_ERRORS = {
         "not valid TOML: Invalid value (at line 2, column 12); text needs quotes"
     ),
     "[base\n": "not valid TOML: Expected ']' at the end of a table declaration "
-    "(at line 1, column 6)",
+    "(at line 1, column 6)"
+    ": '[base'",
 }
 
 
@@ -510,12 +511,25 @@ def test_a_case_is_chosen_by_its_name_whatever_it_looks_like(
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-8"])
-def test_a_file_may_come_from_a_word_processor(tmp_path: Path, encoding: str) -> None:
+def test_a_file_may_come_from_any_editor(tmp_path: Path, encoding: str) -> None:
     path = tmp_path / "x.toml"
-    typed = SUITE.replace(' "', " \u201c").replace('"', "\u201d").replace(" = ", "\u00a0= ")
     for end in ("\r\n", "\r"):
-        path.write_text(f"```toml\n{typed}```\n", encoding=encoding, newline=end)
+        path.write_text(SUITE, encoding=encoding, newline=end)
         assert load_suite(str(path)) == load_suite(_write(tmp_path))
+
+
+@pytest.mark.parametrize(
+    ("line", "cause"),
+    [
+        ("protocol = \u201craft\u201d", "left double quotation mark"),
+        ("clients\u00a0= 2", "no-break space"),
+        ("```", "```"),
+        ("protocol = raft  # \u201cRaft\u201d", "needs quotes"),
+    ],
+)
+def test_what_a_web_page_has_added_is_named(tmp_path: Path, line: str, cause: str) -> None:
+    with pytest.raises(InputError, match=f"line 2.*{cause}"):
+        load_suite(_write(tmp_path, f"[base]\n{line}\n"))
 
 
 def test_another_encoding_is_named_with_its_line(tmp_path: Path) -> None:

@@ -21,9 +21,9 @@ from typing import Any, NamedTuple
 
 from msgspec import Struct
 
+from actors.notation.text_files import decode
 from experiments.extras.checking.jepsen import edn
 from experiments.extras.checking.jepsen.edn import Element, LineError
-from experiments.suite.toml_text import decode, without_colours
 
 BYTES_MAX = 50_000_000
 """The maximum file size. A larger file may need more than a gigabyte of memory to check."""
@@ -82,8 +82,7 @@ def _read_text(path: Path) -> str:
         content = file.read(BYTES_MAX + 1)
     if len(content) > BYTES_MAX:
         raise ValueError(f"must be at most {BYTES_MAX // 10**6} MB; split it by keys")
-    text = without_colours(decode(content, errors="replace"))
-    return text.replace("\r\n", "\n").replace("\r", "\n")
+    return re.sub(r"\x1b\[[0-9;]*m", "", decode(content, errors="replace"))  # Logs have colours.
 
 
 # --- Fields -------------------------------------------------------------------------------------
