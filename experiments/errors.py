@@ -1,5 +1,6 @@
 """Errors that users see as one line without a stack trace, and the exit codes."""
 
+import reprlib
 from collections.abc import Iterator
 from contextlib import contextmanager
 
@@ -15,17 +16,29 @@ EXIT_TERMINATED = 143
 """SIGTERM stopped the command, or its terminal was closed."""
 
 _LINE_MAX = 300
+_INPUT_ERROR_MAX = 1000
+"""Leaves room for a path, a value and a list of the valid values."""
+
+_SHORT = reprlib.Repr()
+_SHORT.maxstring = _SHORT.maxother = 160
+_SHORT.maxlist = _SHORT.maxtuple = 12
+_SHORT.maxlevel = 2
 
 
 SUDO_PAXOSCOPE = 'sudo "$(which paxoscope)"'
 """Runs Paxoscope as root. sudo's own PATH (`secure_path`) lacks the virtual environment."""
 
 
-def brief(message: str) -> str:
+def brief(message: str, length_max: int = _LINE_MAX) -> str:
     """Elide the middle of a long message. Some errors quote a whole batch."""
-    if len(message) <= _LINE_MAX:
+    if len(message) <= length_max:
         return message
-    return f"{message[: _LINE_MAX // 2]} … {message[-_LINE_MAX // 2 :]}"
+    return f"{message[: length_max // 2]} … {message[-length_max // 2 :]}"
+
+
+def quoted(value: object) -> str:
+    """Return the `repr` of a user's value for an error message: on one line, and shortened."""
+    return brief(" ".join(_SHORT.repr(value).splitlines()))
 
 
 class OneLine(BaseException):
@@ -47,6 +60,9 @@ class InputError(OneLine, ValueError):
 
     exit_code = EXIT_USAGE
 
+    def __str__(self) -> str:
+        return "\n".join(brief(line, _INPUT_ERROR_MAX) for line in super().__str__().split("\n"))
+
 
 class NotOnHeadError(InputError):
     """A cluster's head does not know a job or a file. It forgets all jobs when it restarts."""
@@ -64,7 +80,7 @@ class ArgumentError(InputError):
         self.name, self.value, self.reason = name, value, reason
 
     def __str__(self) -> str:
-        return f"{self.name} = {self.value!r}: {self.reason}"
+        return f"{self.name} = {quoted(self.value)}: {self.reason}"
 
 
 class ConnectionFailed(OneLine, Exception):  # noqa: N818 # The world's state, not an error of the program.

@@ -20,12 +20,11 @@ import numpy as np
 from numpy.typing import NDArray
 
 from actors import operating_system
+from actors.notation.text_files import TRACE
 from actors.plugins.user_code import file_version
 from actors.protocols.request_batch import U32, Bytes, U32s
 from actors.services.sampling import Hashes
 
-FILE_BYTES_MAX = 2_000_000_000
-"""About 100 million requests."""
 REPEATED_REQUESTS_MAX = 200_000_000
 """Limits the memory of a trace whose rows stand for several requests each."""
 SHARED_BYTES_MIN = 10_000_000
@@ -72,11 +71,7 @@ def _largest_value(path: str, size: int, modified_ns: int) -> int:
 @lru_cache(maxsize=1)  # A sweep over several traces needs one at a time.
 def _read(path: str, size: int, modified_ns: int) -> Trace:
     """Read a trace. Its size and time are arguments, so that the cache notices a changed file."""
-    if size > FILE_BYTES_MAX:
-        raise ValueError(
-            f"is {size / 1e9:.1f} GB: must be at most {FILE_BYTES_MAX / 1e9:g} GB, or about 100 "
-            "million requests; replay a shorter trace"
-        )
+    TRACE.check(size)
     if size < SHARED_BYTES_MIN:
         table = _parse(path, size)
     else:

@@ -43,14 +43,14 @@ class RootGroup(Group):
             options = kwargs | {"standalone_mode": False}
             sys.exit(super().main(*args, **options))
         except errors.ArgumentError as error:
-            exit_with_error(f"--{error.name} {error.value}: {error.reason}")
+            exit_with_error(f"--{error.name} {errors.brief(str(error.value))}: {error.reason}")
         except errors.InputError as error:
             exit_with_error(error)
         except OSError as error:  # For example, from a file that the user named.
-            where = f"{error.filename}: " if error.filename else ""
+            where = f"{errors.brief(str(error.filename))}: " if error.filename else ""
             exit_with_error(f"{where}{error.strerror or error}")
         except typer.TyperException as error:
-            exit_with_error(f"{error.format_message()}{_hint_about_set_option(error)}")
+            exit_with_error(errors.brief(error.format_message()) + _hint_about_set_option(error))
 
     def invoke(self, ctx: Any) -> Any:
         """Run a command, and report why it ended early."""

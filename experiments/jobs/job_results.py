@@ -21,6 +21,7 @@ from experiments.storage import store
 from experiments.storage.atomic_files import make_folder, replace_files
 from experiments.storage.completeness import PROGRESS_FILE
 from experiments.storage.reproduction_files import OPTIONS_FILE, SCORECARD
+from experiments.storage.side_files import read_json
 from experiments.suite import Suite
 
 SUITE_KEY = "paxoscope_suite"
@@ -180,7 +181,7 @@ class ReproductionResults:
 def read_options(folder: Path) -> dict[str, object] | None:
     """Return the options of the reproduction in a folder, or None if it has none."""
     path = folder / OPTIONS_FILE
-    return _parse_options(path.read_bytes(), str(path)) if path.is_file() else None
+    return read_json(path, dict[str, object]) if path.is_file() else None
 
 
 def other_kind_error(folder: Path, options: dict[str, object]) -> InputError:

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import msgspec
 
+from actors.notation.text_files import SIDE_FILE
 from actors.protocols.presentation import Presentation, presentation_of
 from actors.protocols.registry import PROTOCOLS, Protocol
 from actors.systems.registry import SYSTEMS, as_protocol
@@ -106,8 +107,8 @@ def _read_stored(folder: Path) -> dict[str, Presentation]:
     try:
         if not is_inside(path, folder):
             raise ValueError("leads out of the folder of its results")
-        return msgspec.json.decode(path.read_bytes(), type=dict[str, Presentation])
-    except (OSError, ValueError, msgspec.DecodeError) as error:
+        return msgspec.json.decode(SIDE_FILE.read(path), type=dict[str, Presentation])
+    except (OSError, ValueError, RecursionError) as error:
         raise ResultsError(f"{path}: cannot be read: {error}; restore or delete it") from error
 
 

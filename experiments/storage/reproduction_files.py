@@ -4,7 +4,6 @@ A *reproduction* is the folder that `paxoscope reproduce` makes. It has a result
 suite of experiments, and a *scorecard* with the verdict on each claim that these experiments test.
 """
 
-import json
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, Literal, NotRequired, TypedDict
@@ -12,10 +11,12 @@ from typing import Any, Literal, NotRequired, TypedDict
 import msgspec
 import pandas as pd
 
+from actors.notation.text_files import SIDE_FILE
 from experiments.storage import store
 from experiments.storage.atomic_files import replace_file
 from experiments.storage.claim_evidence import Evidence
 from experiments.storage.completeness import REPRODUCTION_MARK
+from experiments.storage.side_files import read_json
 from experiments.storage.table_files import ResultsError
 
 SCORECARD = "scorecard.json"
@@ -65,20 +66,19 @@ class Score(TypedDict):
 def known_options(folder: Path) -> Mapping[str, object]:
     """Return the options with which a reproduction was made, or {} if they are not known."""
     try:
-        options = json.loads((folder / OPTIONS_FILE).read_bytes())
-    except (OSError, ValueError):
+        return read_json(folder / OPTIONS_FILE, dict[str, object])
+    except ResultsError:
         return {}
-    return options if isinstance(options, dict) else {}
 
 
 def read_scores(folder: Path) -> list[Score]:
     """Return the rows of the scorecard of a reproduction. Raises ResultsError."""
     path = folder / SCORECARD
     try:
-        return msgspec.json.decode(path.read_bytes(), type=list[Score])
+        return msgspec.json.decode(SIDE_FILE.read(path), type=list[Score])
     except OSError as error:
         raise ResultsError(f"{path}: cannot be read: {error.strerror}") from error
-    except (msgspec.DecodeError, UnicodeDecodeError) as error:
+    except (ValueError, RecursionError) as error:
         raise ResultsError(f"{path}: not a scorecard: {error}") from error
 
 

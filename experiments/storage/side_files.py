@@ -7,7 +7,8 @@ from typing import TypeVar
 
 import msgspec
 
-from experiments.storage.table_files import reading
+from actors.notation.text_files import SIDE_FILE
+from experiments.storage.table_files import ResultsError, reading
 
 T = TypeVar("T")
 
@@ -16,12 +17,12 @@ def read_side_file(folder: Path, name: str, kind: type[T]) -> T | None:
     """Return a decoded file, or None if it is missing, damaged or a symbolic link."""
     path = os.path.join(folder, name)
     if os.path.isfile(path) and not os.path.islink(path):  # Reading a pipe would block.
-        with suppress(OSError, ValueError, msgspec.DecodeError), open(path, "rb") as file:
-            return msgspec.json.decode(file.read(), type=kind)
+        with suppress(ResultsError):
+            return read_json(Path(path), kind)
     return None
 
 
 def read_json(path: Path, kind: type[T]) -> T:
     """Return what a JSON file stores. Raise ResultsError."""
     with reading(path):
-        return msgspec.json.decode(path.read_bytes(), type=kind)
+        return msgspec.json.decode(SIDE_FILE.read(path), type=kind)

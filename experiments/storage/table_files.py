@@ -98,7 +98,7 @@ def reading(path: Path) -> Iterator[None]:
     """Turn the errors of a block that reads a file into a ResultsError of one line."""
     try:
         yield
-    except (pa.ArrowException, OSError, ValueError) as error:
+    except (pa.ArrowException, OSError, ValueError, RecursionError) as error:
         reason = getattr(error, "strerror", None) or str(error).splitlines()[0]
         raise ResultsError(f"{path}: cannot be read: {reason}") from error
 

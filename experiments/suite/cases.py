@@ -29,6 +29,8 @@ def override(cases: Cases, values: Mapping[str, Any]) -> tuple[dict[str, str], C
     if that still describes it. Otherwise it gets a name that lists its settings. If it now equals
     another case, both become one.
     """
+    if not values:  # The comparisons below are quadratic in the number of cases.
+        return {name: name for name in cases}, cases
     remaining_settings = {name: without_keys(values, case) for name, case in cases.items()}
     unchanged_names = [name for name in cases if _name_still_fits(name, cases, values)]
     new_names: dict[str, str] = {}

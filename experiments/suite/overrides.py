@@ -17,7 +17,7 @@ from msgspec.inspect import FloatType, IntType, StrType
 
 from actors.notation.formatting import counted
 from actors.notation.spelling import is_number, plain
-from experiments.errors import ArgumentError, InputError, brief
+from experiments.errors import ArgumentError, InputError, brief, quoted
 from experiments.suite import value_lists
 from experiments.suite.run_config import KINDS, Value, setting_unit
 from experiments.suite.toml_text import read_toml
@@ -79,7 +79,7 @@ def selection(option: str, texts: Iterable[str]) -> dict[str, list[Any]]:
     selected: dict[str, list[Any]] = {}
     for text in texts:
         if "=" not in text:
-            raise InputError(f"{option} {text!r}: must be KEY=VALUE, such as replicas=5")
+            raise InputError(f"{option} {quoted(text)}: must be KEY=VALUE, such as replicas=5")
         key, value = _key_and_value(text)
         selected.setdefault(key, []).extend(as_list(_parse_value(key, value)))
     return selected
@@ -122,7 +122,7 @@ def _as_several(number: str) -> str:
 def _key_and_value(text: str) -> tuple[str, str]:
     key, equals, value = (part.strip() for part in text.partition("="))
     if not equals:
-        raise InputError(f"--set {text!r}: must be key=value")
+        raise InputError(f"--set {quoted(text)}: must be key=value")
     return key, value
 
 

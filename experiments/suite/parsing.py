@@ -21,9 +21,9 @@ from msgspec import Meta
 from msgspec.structs import asdict, replace
 
 from actors.notation.spelling import did_you_mean, find_name, parse_number
-from actors.notation.text_files import decode
+from actors.notation.text_files import SUITE, decode
 from actors.operating_system import expand_home
-from experiments.errors import InputError
+from experiments.errors import InputError, brief, quoted
 from experiments.suite.cases import Cases, override
 from experiments.suite.definition import (
     AUTO,
@@ -54,6 +54,7 @@ from experiments.suite.value_lists import with_commas_restored
 _log = logging.getLogger(__name__)
 
 RUNS_MAX = 100_000
+CASES_MAX = 10_000
 
 
 def built_in_suites() -> dict[str, Path]:
@@ -104,7 +105,7 @@ def _load(path_or_name: str, overrides: Overrides | Sequence[str]) -> tuple[Suit
     built_in = built_in_suites()
     path = built_in.get(path_or_name, expand_home(path_or_name))
     try:
-        text = decode(path.read_bytes())
+        text = decode(SUITE.read(path))
         # The revision says which release's meaning the settings have, unless the file states it.
         default_revision = unless_stated(text)
         defaults = {"name": path.stem, **default_revision}
@@ -142,6 +143,8 @@ def parse(document: dict[str, Any], overrides: Overrides | Sequence[str] = ()) -
     # reverse. They are separated again once the overrides are applied.
     settings = top_level.pop("base") | top_level.pop("axes")
     cases = top_level.pop("cases")
+    if len(cases) > CASES_MAX:
+        raise InputError(f"has {len(cases):,} cases; at most {CASES_MAX:,} are allowed")
 
     if not isinstance(overrides, Mapping):
         overrides = from_texts(overrides)
@@ -184,7 +187,7 @@ def parse(document: dict[str, Any], overrides: Overrides | Sequence[str] = ()) -
         raise InputError(str(error)) from error
     if suite.load and suite.without("clients") != suite:
         raise InputError('clients: must be left out with load = "auto", which chooses the clients')
-    _check_number_of_runs(suite)
+    _check_size(suite)
     return suite
 
 
@@ -222,7 +225,7 @@ def _check_axis(key: str, written: Sequence[object]) -> list[Value]:
         return list(dict.fromkeys(values))
     has_duplicates = len(set(values)) < len(values)
     if has_duplicates or not values:
-        raise InputError(f"{key} = {values}: must be different values, at least one")
+        raise InputError(f"{key} = {quoted(values)}: must be different values, at least one")
     return values
 
 
@@ -241,11 +244,16 @@ def _check_value(key: str, written: object) -> Value:
     return value
 
 
-def _check_number_of_runs(suite: Suite) -> None:
+def _check_size(suite: Suite) -> None:
+    """Raise InputError for too many runs, or if the stored suite would be too large to read."""
     points_per_case = math.prod(len(values) for values in suite.axes.values())
     runs = suite.runs_per_point * points_per_case * max(1, len(suite.cases))
     if runs > RUNS_MAX:
         raise InputError(f"makes {runs:,} runs; at most {RUNS_MAX:,} are allowed")
+    try:
+        SUITE.check(len(suite.to_toml().encode(errors="replace")))
+    except ValueError as error:
+        raise InputError(f"with its ranges and files written out, it {error}") from error
 
 
 def _first_conflicts(suite: Suite) -> dict[str, str]:
@@ -338,7 +346,7 @@ def _read_top_level(document: dict[str, Any]) -> dict[str, Any]:
         # `case` is also a setting, but here it is more likely a misspelling of [cases].
         if unknown in KINDS and unknown != "case":
             raise InputError(f"{unknown}: belongs under [base]")
-        raise InputError(f"{unknown}: {one_of(unknown, _TOP_LEVEL_KEYS)}")
+        raise InputError(f"{brief(unknown, 80)}: {one_of(unknown, _TOP_LEVEL_KEYS)}")
     # `Suite` has a default for each key but the name. An empty name is refused later, unless an
     # override replaces it.
     defaults = asdict(Suite(name="any")) | {"name": ""}
@@ -366,7 +374,7 @@ def check_top_level_value(key: str, value: Any) -> Any:
             value = parse_number(value, setting_unit(key))
         return msgspec.convert(value, accepted.type)
     except ValueError as error:
-        raise InputError(f"{key} = {value!r}: must be {accepted.expected}") from error
+        raise InputError(f"{key} = {quoted(value)}: must be {accepted.expected}") from error
 
 
 def _select_cases(cases: Cases, wanted: Sequence[str], new_names: Mapping[str, str]) -> Cases:
@@ -382,5 +390,5 @@ def _select_cases(cases: Cases, wanted: Sequence[str], new_names: Mapping[str, s
     wanted_by_new_name = {new_names.get(name, name): name for name in wanted_names}
     for new_name, name in wanted_by_new_name.items():
         if new_name not in cases:
-            raise InputError(f"case = {name!r}: {one_of(name, cases)}")
+            raise InputError(f"case = {quoted(name)}: {one_of(name, cases)}")
     return {name: case for name, case in cases.items() if name in wanted_by_new_name}

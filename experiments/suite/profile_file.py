@@ -14,7 +14,7 @@ import msgspec
 import tomli_w
 
 from actors.host_limits.profiles import PROFILES
-from actors.notation.text_files import decode
+from actors.notation.text_files import PROFILE, decode
 from actors.operating_system import expand_home
 from actors.protocols.config import HostLimits
 from experiments.suite.synonyms import meant_setting
@@ -83,7 +83,7 @@ def expand(setting: str) -> str:
         return Profile.of(setting).as_setting()
     path = expand_home(setting)
     try:
-        values = read_toml(decode(path.read_bytes()))
+        values = read_toml(decode(PROFILE.read(path)))
     except OSError as error:
         raise ValueError(f"{error.strerror}; `paxoscope calibrate` writes profiles") from error
     return _check_profile(str(values.pop("name", path.stem)), values).as_setting()

@@ -9,7 +9,7 @@ from msgspec.inspect import FloatType, IntType
 
 from actors.notation.formatting import counted
 from actors.notation.spelling import UNITS, parse_number, plain
-from experiments.errors import InputError
+from experiments.errors import InputError, quoted
 from experiments.suite.run_config import KINDS, setting_unit
 
 _log = logging.getLogger(__name__)
@@ -25,12 +25,18 @@ _ROUNDING = 1e-9
 def with_ranges_expanded(key: str, value: Any) -> Any:
     """Return the value or list of a setting, with the values of each range. Raise InputError."""
     items = value if isinstance(value, list) else [value]
+    lists: list[list[Any]] = []
+    value_count = 0
+    try:
+        for item in items:
+            lists.append(expand(key, item) if is_range(key, item) else [item])
+            value_count += len(lists[-1])
+            if value_count > VALUES_MAX:
+                raise ValueError(f"a setting may have at most {VALUES_MAX:,} values")
+    except ValueError as error:
+        raise InputError(f"{key} = {quoted(value)}: {error}") from error
     if not any(is_range(key, item) for item in items):
         return value
-    try:
-        lists = [expand(key, item) if is_range(key, item) else [item] for item in items]
-    except ValueError as error:
-        raise InputError(f"{key} = {value!r}: {error}") from error
     for item, values in zip(items, lists, strict=True):
         if is_range(key, item) and (remark := _remark(key, item, len(values))):
             _log.warning("%s = %s: %s", key, item, remark)

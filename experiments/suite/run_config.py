@@ -23,6 +23,7 @@ from actors.faults import schedule, validation
 from actors.host_limits.profiles import DISKS, PROFILES
 from actors.notation.quantities import Number
 from actors.notation.spelling import UNITS, did_you_mean, find_name, plain
+from actors.notation.text_files import SUITE
 from actors.operating_system import expand_home
 from actors.plugins.user_code import digest_file
 from actors.protocols import traits
@@ -39,7 +40,7 @@ from actors.services.trace_file import largest_value
 from actors.services.workloads import WORKLOADS
 from actors.systems.registry import SYSTEMS, find_protocol, is_system, known_version, name_of
 from actors.transport.codec import FrameDecoder
-from experiments.errors import InputError
+from experiments.errors import InputError, brief, quoted
 from experiments.suite import profile_file, region_file, ycsb_file
 from experiments.suite.foreign_lists import as_sweep
 from experiments.suite.group_conflicts import group_conflicts
@@ -323,11 +324,11 @@ def check_setting(key: str, value: object) -> Value:
     """Return the normal form of a value of a setting, however it is written; raises InputError."""
     if key not in KINDS:
         hint = meant_setting(key, KINDS) or "; `paxoscope list settings` lists all"
-        raise InputError(f"{key!r}: no such setting{hint}")
+        raise InputError(f"{quoted(key)}: no such setting{hint}")
     try:
         return read_setting(key, value)
     except ValueError as error:
-        raise InputError(f"{key} = {value!r}: {error}") from error
+        raise InputError(f"{key} = {quoted(value)}: {brief(str(error), 600)}") from error
 
 
 def read_setting(key: str, value: object) -> Value:
@@ -335,6 +336,8 @@ def read_setting(key: str, value: object) -> Value:
 
     Raises ValueError, which says what would be right without naming the setting or the value.
     """
+    if isinstance(value, str):
+        SUITE.check(len(value))
     try:
         parsed = _parse_written_value(key, value)
         config = msgspec.convert({key: parsed}, RunConfig)  # Checks the type and the range.
@@ -344,6 +347,8 @@ def read_setting(key: str, value: object) -> Value:
         raise ValueError(expected) from error
     except (ValueError, LookupError) as error:
         raise ValueError(f"{error}{_how_to_sweep(key, value)}") from error
+    except OSError as error:  # Such as a name that is too long for a file.
+        raise ValueError(error.strerror) from error
     except TypeError as error:  # Two messages of a user's protocol have the same tag.
         raise ValueError(str(error).partition(" - ")[0]) from error
 
@@ -427,7 +432,7 @@ def _normal_options(text: str) -> str:
         if isinstance(kind := _without_metadata(option.type), LiteralType)
         for choice in kind.values
     }
-    pairs = re.sub(r"\s*=\s*", "=", plain(text)).split()
+    pairs = "=".join(part.strip() for part in plain(text).split("=")).split()
     return " ".join(sorted(pair.lower() if pair.lower() in keywords else pair for pair in pairs))
 
 
@@ -615,7 +620,7 @@ def _down_host_conflicts(config: RunConfig) -> Iterator[tuple[str, str]]:
 def first_conflict(config: RunConfig) -> str:
     """Return the first of the `conflicts` as an error message; "" if there is none."""
     for key, requirement in conflicts(config):
-        return f"{key} = {getattr(config, key)!r}: {requirement}"
+        return f"{key} = {quoted(getattr(config, key))}: {brief(requirement, 600)}"
     return ""
 
 

@@ -40,7 +40,8 @@ def split_numbers(text: str, unit: str, *, are_whole: bool) -> Reading:
 
     Raise ValueError if nothing in the text decides between several readings.
     """
-    text = re.sub(r" *(\.\.|:) *", r"\1", plain(text).strip())  # A range is one word.
+    text = re.sub(" +", " ", plain(text).strip())
+    text = re.sub(r" ?(\.\.|:) ?", r"\1", text)  # A range is one word.
     words, signs = _words_and_signs(text.removeprefix("[").removesuffix("]"))
     if not words:
         return Reading([])
@@ -107,9 +108,10 @@ def _as_names(part: str, names: Collection[str]) -> list[str]:
     """Split a text that is not itself a name into comma-separated `names`, or else keep it."""
     if part not in names:
         for comma in re.finditer(",", part):
-            first, rest = part[: comma.start()], _as_names(part[comma.end() :], names)
-            if all(each in names for each in (first, *rest)):
-                return [first, *rest]
+            if (first := part[: comma.start()]) in names:
+                rest = _as_names(part[comma.end() :], names)
+                if all(each in names for each in rest):
+                    return [first, *rest]
     return [part]
 
 

@@ -15,14 +15,14 @@ from functools import cache
 from pathlib import Path
 
 from actors.notation.spelling import is_number, parse_number
-from actors.notation.text_files import decode
+from actors.notation.text_files import YCSB_FILE, decode
 from actors.operating_system import expand_home
 from actors.protocols.config import SCANNED_KEYS_MAX
 from actors.services.kv_workload import FIELDS
 from actors.services.workloads import WORKLOADS, Settings
+from experiments.errors import brief
 
-_BYTES_MAX = 1 << 16
-_PROPERTY = re.compile(r"^[ \t]*([^#!\s=:]+)[ \t]*[=: \t][ \t]*(.*?)\s*$", re.MULTILINE)
+_PROPERTY = re.compile(r"^[ \t]*([^#!\s=:]+)(?:[ \t]*[=:]|[ \t])(.*)$", re.MULTILINE)
 """A line that is no comment: a key, then "=", ":" or a space, then a value."""
 
 _NUMBER = re.compile(r"(\d{1,18}\.?\d*|\.\d+)([eE]-?\d)?")
@@ -94,25 +94,22 @@ def expand(setting: str) -> str:
         return setting
     path = expand_home(setting)
     try:
-        with path.open("rb") as file:
-            content = file.read(_BYTES_MAX + 1)
+        content = YCSB_FILE.read(path)
     except OSError as error:
         raise ValueError(
             f"{error.strerror}; give a name, or a file of YCSB's properties"
         ) from error
-    if len(content) > _BYTES_MAX:
-        raise ValueError(f"must be a file of YCSB's properties, of at most {_BYTES_MAX >> 10} KiB")
     return _expand_text(path, decode(content, errors="replace"))
 
 
 @cache  # A suite is read several times, and should warn once.
 def _expand_text(path: Path, text: str) -> str:
-    given = dict(_PROPERTY.findall(text))
+    given = {key: value.strip() for key, value in _PROPERTY.findall(text)}
     if given.keys().isdisjoint(_DEFAULTS):
         raise ValueError("has none of YCSB's properties, such as readproportion=0.5")
     settings, deviations = _translate(_DEFAULTS | given)
     if deviations:
-        _log.warning("%s: cannot be honoured: %s", path, "; ".join(deviations))
+        _log.warning("%s: cannot be honoured: %s", path, brief("; ".join(deviations), 1000))
     name = " ".join(path.stem.replace(":", " ").split())
     pairs = " ".join(f"{key}={value}" for key, value in settings.items())
     return f"{name}: {pairs}"

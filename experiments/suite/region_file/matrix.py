@@ -44,15 +44,19 @@ def _find_header(rows: Sequence[Row]) -> int | None:
 
     If a title does so too, the header is the row that names the most, in the fewest cells.
     """
+    last_rows = {name_of(row): index for index, row in enumerate(rows) if not row.is_comment}
+
+    def regions_below(index: int, names: Sequence[str]) -> set[str]:
+        return {name for name in names if name and last_rows.get(name, 0) > index}
 
     def can_be_header(index: int) -> bool:
         row = rows[index]
         if len(row.cells) == 1 or has_times(row):
             return False
-        return not _row_names(rows[index + 1 :]).isdisjoint(names_in(row)[1:])
+        return bool(regions_below(index, names_in(row)[1:]))
 
     def rank(index: int) -> tuple[int, int]:
-        regions = _row_names(rows[index + 1 :]).intersection(names_in(rows[index]))
+        regions = regions_below(index, names_in(rows[index]))
         return len(regions), -len(rows[index].cells)
 
     candidates = filter(can_be_header, range(min(len(rows), TITLE_ROWS_MAX)))

@@ -10,14 +10,11 @@ from itertools import combinations
 from statistics import fmean
 
 from actors.notation import spelling
-from actors.notation.text_files import decode
+from actors.notation.text_files import REGION_TABLE, decode
 from actors.operating_system import expand_home
 from experiments.suite.region_file.cells import Table
 from experiments.suite.region_file.layouts import find_table
 from experiments.suite.region_file.titles import region_name
-
-FILE_BYTES_MAX = 1_000_000
-"""Enough for a matrix of 300 regions."""
 
 ASYMMETRY_MAX = 2
 """The round trips from a to b and from b to a may differ by at most this factor."""
@@ -58,13 +55,9 @@ def expand(setting: str) -> str:
 
 def _read_text(path: str) -> str:
     try:
-        with expand_home(path).open("rb") as file:
-            content = file.read(FILE_BYTES_MAX + 1)
+        text = decode(REGION_TABLE.read(expand_home(path)))
     except OSError as error:
         raise ValueError(f"cannot be read: {error.strerror}") from error
-    if len(content) > FILE_BYTES_MAX:
-        raise ValueError(f"must have at most {FILE_BYTES_MAX:,} bytes")
-    text = decode(content)
     if re.search("[\x1b\u2502\u2503\u2551]", text):
         raise ValueError("has a terminal's colour codes or box drawing; save the table as CSV")
     return spelling.plain(text)

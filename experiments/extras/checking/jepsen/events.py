@@ -21,12 +21,9 @@ from typing import Any, NamedTuple
 
 from msgspec import Struct
 
-from actors.notation.text_files import decode
+from actors.notation.text_files import HISTORY, decode
 from experiments.extras.checking.jepsen import edn
 from experiments.extras.checking.jepsen.edn import Element, LineError
-
-BYTES_MAX = 50_000_000
-"""The maximum file size. A larger file may need more than a gigabyte of memory to check."""
 
 
 class Event(Struct, frozen=True):
@@ -78,11 +75,8 @@ def read_events(path: Path) -> EventFile:
 
 
 def _read_text(path: Path) -> str:
-    with path.open("rb") as file:
-        content = file.read(BYTES_MAX + 1)
-    if len(content) > BYTES_MAX:
-        raise ValueError(f"must be at most {BYTES_MAX // 10**6} MB; split it by keys")
-    return re.sub(r"\x1b\[[0-9;]*m", "", decode(content, errors="replace"))  # Logs have colours.
+    text = decode(HISTORY.read(path), errors="replace")
+    return re.sub(r"\x1b\[[0-9;]*m", "", text)  # A log may have colour codes.
 
 
 # --- Fields -------------------------------------------------------------------------------------

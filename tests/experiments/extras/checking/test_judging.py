@@ -9,6 +9,7 @@ import pytest
 from typer.testing import CliRunner
 
 import paxoscope
+from actors.notation.text_files import HISTORY
 from actors.protocols.verdict import search
 from experiments.cli.app import app
 from experiments.errors import InputError
@@ -367,7 +368,7 @@ def test_bad_json_gets_one_line_with_its_place(third: str, tmp_path: Path) -> No
 def test_a_file_that_is_no_history_or_too_large_is_refused(
     content: bytes, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(event_files, "BYTES_MAX", 500)
+    monkeypatch.setattr(event_files, "HISTORY", HISTORY._replace(bytes_max=500))
     assert _judge(content, tmp_path)[0] == 2
 
 
