@@ -14,6 +14,7 @@ import shutil
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from functools import partial
 from itertools import islice
 from tempfile import NamedTemporaryFile
 from typing import NamedTuple, TextIO
@@ -139,9 +140,11 @@ def _find_header(head: str) -> _Layout:
         if number == 1 and _TWITTER_ROW.fullmatch(line):
             return _Layout(",", _TWITTER_COLUMNS, 0)
         for delimiter in ",;\t|":
-            cells = next(csv.reader([line], delimiter=delimiter, skipinitialspace=True), [])
+            cells = next(csv.reader([f"{line}\n"], delimiter=delimiter, skipinitialspace=True), [])
             columns = _name_columns(cells)
             missing = [name for name in _REQUIRED if name not in columns]
+            if len(missing) < len(_REQUIRED) and len(cells) > 1 and "\n" in cells[-1]:
+                raise ValueError(f"line {number}: a column name {_LINE_BREAK}")
             if not missing:
                 _check_distinct(cells, columns, number)
                 return _Layout(delimiter, columns, number)
@@ -294,7 +297,7 @@ def _normalize_keys(keys: pa.StringArray) -> pa.StringArray:
     if ((characters > ord('"')) & (characters <= ord("~"))).all():
         return keys  # Plain ASCII, without spaces and quotes.
     if (characters == ord("\n")).any():
-        raise ValueError(_OPEN_QUOTE)
+        raise ValueError("a key has a line break")
     return pc.utf8_normalize(pc.utf8_trim(keys, _PADDING), "NFC")
 
 
@@ -327,8 +330,10 @@ def _hash_texts(texts: pa.StringArray) -> Hashes:
 
 def _find_error(file: TextIO, layout: _Layout, rows: int) -> str:
     """Return what is wrong with the first invalid row after the first `rows`, and its line."""
-    reader = csv.reader(islice(file, layout.header_line, None), delimiter=layout.delimiter)
-    deque(islice(reader, rows), maxlen=0)  # Skips the valid rows.
+    lines = iter(partial(file.readline, _LINE_MAX), "")
+    reader = csv.reader(islice(lines, layout.header_line, None), delimiter=layout.delimiter)
+    with suppress(csv.Error):  # Arrow accepts longer cells.
+        deque(islice(reader, rows), maxlen=0)  # Skips the valid rows.
     while True:
         line = layout.header_line + reader.line_num + 1
         try:
@@ -336,12 +341,14 @@ def _find_error(file: TextIO, layout: _Layout, rows: int) -> str:
         except StopIteration:
             return ""
         except csv.Error:
-            return f"line {line}: {_OPEN_QUOTE}"
+            return f"line {line}: has an unclosed quote, or a cell that is too long"
         except ValueError as error:
             return f"line {line}: {error}"
 
 
-_OPEN_QUOTE = "has an unclosed quote"
+_LINE_MAX = 1 << 20
+"""Arrow refuses longer rows, too."""
+_LINE_BREAK = "has a line break between quotes; remove the line break, or a stray quote"
 
 
 def _check_row(cells: list[str], layout: _Layout) -> None:
@@ -353,11 +360,12 @@ def _check_row(cells: list[str], layout: _Layout) -> None:
     if len(cells) != len(columns):
         model_line = max(1, layout.header_line)
         wrong_count = f"must have {len(columns)} cells like line {model_line}, not {len(cells)}"
-        raise ValueError(_OPEN_QUOTE if "\n" in cells[-1] else wrong_count)
+        has_line_break = any("\n" in cell for cell in cells)
+        raise ValueError(f"{wrong_count}; is a quote unclosed?" if has_line_break else wrong_count)
     row = dict(zip(columns, cells, strict=True))
-    if "\n" in row["key"]:
-        raise ValueError(_OPEN_QUOTE)
     for name in layout.used:
+        if "\n" in row[name]:
+            raise ValueError(f"{name} = {_quote(row[name])} {_LINE_BREAK}")
         if "\N{REPLACEMENT CHARACTER}" in row[name]:
             raise ValueError(f"{name} = {_quote(row[name])} is not UTF-8: save the file as UTF-8")
     operation = _parse_operation(row["operation"])

@@ -9,6 +9,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from actors.notation.text_files import TRACE
 from actors.services import trace_file, trace_rows
 from actors.services.kv import Operation, read_trace
 
@@ -128,8 +129,11 @@ ERRORS = {
     HEADER + "get,a,-1\n": "line 2: size = '-1' must be a whole number from 0 to 1,048,576",
     HEADER + "get,a,1\n\nget,a\n": "line 4: must have 3 cells like line 1, not 2",
     HEADER + "put,a,100000000\n": "line 2: size = '100000000' must be a whole number from 0 to",
-    HEADER + 'get,a,1\nput,"a,1\nget,a,1\n': "line 3: has an unclosed quote",
-    HEADER + 'put,"a,1\nget,b",1\nget,a,1\n': "line 2: has an unclosed quote",
+    HEADER + 'get,a,1\nput,"a,1\nget,a,1\n': "line 3: must have 3 cells like line 1, not 2; is a",
+    HEADER + 'put,"a,1\nget,b",1\nget,a,1\n': "line 2: key = 'a,1\\nget,b' has a line break",
+    HEADER + 'put,"one\ntwo",100\n': "line 2: key = 'one\\ntwo' has a line break",
+    'op,key,"value\nsize"\nget,a,1\n': "line 1: a column name has a line break",
+    HEADER + "get," + "k" * 3_000_000: "line 2: has an unclosed quote, or a cell that is too long",
     HEADER + 'put,"a,1\n' + "get,a,1\n" * 20_000: "line 2: has an unclosed quote",
     HEADER + "get,a,1\n  \n": "line 3: has only spaces",
     HEADER + "get,a,n/a\n": "line 2: size = 'n/a' must be",
@@ -189,8 +193,8 @@ def test_a_changed_file_is_read_again(tmp_path: Path) -> None:
 def test_a_file_that_is_too_large_is_refused_at_once(tmp_path: Path) -> None:
     path = tmp_path / "trace.csv"
     path.write_text(PLAIN)
-    os.truncate(path, trace_file.FILE_BYTES_MAX + 1)
-    with pytest.raises(ValueError, match=r"^is 2\.0 GB: must be at most"):
+    os.truncate(path, TRACE.bytes_max + 1)
+    with pytest.raises(ValueError, match="must be at most 2 GB"):
         read_trace(str(path))
 
 
