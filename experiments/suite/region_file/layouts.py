@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from experiments.errors import brief
 from experiments.suite.region_file.cells import Table, has_times, is_blank, is_time
 from experiments.suite.region_file.matrix import find_matrix
+from experiments.suite.region_file.numbered import with_named_sites
 from experiments.suite.region_file.pairs import find_pairs, is_pair, only_round_trips
 from experiments.suite.region_file.titles import UNITS
 from experiments.suite.text_tables import Row, split_at_delimiters, split_at_spaces
@@ -17,7 +18,7 @@ _WORD_WITH_UNIT = re.compile(rf"\S+(?: [(\[]\w+[)\]]|(?<=\d) (?:{'|'.join(UNITS)
 def find_table(text: str) -> Table:
     """Try both layouts with each way to split the text into cells. Raise ValueError."""
     splits = [*split_at_delimiters(text), split_at_spaces(text, _WORD_WITH_UNIT)]
-    for rows in map(only_round_trips, splits):
+    for rows in (with_named_sites(only_round_trips(split)) for split in splits):
         # Above pairs, a title or a wrong pair may look like the header of a matrix.
         if not _are_mostly_pairs(rows) and (matrix := find_matrix(rows)):
             return matrix
@@ -51,9 +52,14 @@ def _why_no_table(splits: Sequence[Sequence[Row]]) -> str:
 def _why_times_do_not_fit(row: Row) -> str:
     """Say why a row with times is neither a pair nor a row of a matrix."""
     first, second = row.cells[:2]
-    if is_time(first) or not first:
+    if is_time(first):
+        return f"{brief(first)!r} must be the name of a region, which begins with a letter"
+    if not first:
         return f"{brief(first)!r} must be the name of a region"
     begins_like_pair = not (is_time(second) or is_blank(second))
     if begins_like_pair and len(row.cells) > 3:
         return f"{brief(row.cells[-1])!r} is one cell too many"
-    return f"{brief(first)!r} must also be the title of a column"
+    problem = f"{brief(first)!r} must also be the title of a column"
+    if second.isdecimal():
+        return f"{problem}, or {brief(second)!r} a name that begins with a letter"
+    return problem

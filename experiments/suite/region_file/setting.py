@@ -14,6 +14,7 @@ from actors.notation.text_files import REGION_TABLE, decode
 from actors.operating_system import expand_home
 from experiments.suite.region_file.cells import Table
 from experiments.suite.region_file.layouts import find_table
+from experiments.suite.region_file.numbered import site_name
 from experiments.suite.region_file.titles import region_name
 
 ASYMMETRY_MAX = 2
@@ -76,6 +77,7 @@ def _select_all_regions(table: Table) -> Sequence[str]:
 def _select_regions(text: str, table: Table) -> Sequence[str]:
     """Return the regions of a table that a text lists, separated by commas. Raise ValueError."""
     wanted = [region_name(item) for item in text.split(",") if item.strip()]
+    wanted = [name if name in table.names else site_name(name) for name in wanted]
     names = [spelling.find_name(name, table.names) for name in wanted]
     for name in names:
         if name not in table.names:

@@ -76,6 +76,11 @@ def unit_of_table(headings: Sequence[str], footnotes: Sequence[str]) -> str:
     return unit or "ms"
 
 
+def names_round_trips(title: str) -> bool:
+    """Return whether the title of a column says that it holds times, as in rtt_ms or Latency."""
+    return bool(re.search(_QUANTITY, title, re.IGNORECASE)) or title.lower() in UNITS
+
+
 def _stated_unit(text: str) -> str:
     match = _STATED_UNIT.search(text)
     return UNITS[match["unit"].lower()] if match else ""

@@ -131,7 +131,25 @@ def test_regions_can_be_chosen_from_a_matrix_with_gaps(tmp_path: Path) -> None:
         read(tmp_path, text, ": west, nroth")
 
 
+@pytest.mark.parametrize(
+    "text",
+    [
+        "from_id,to_id,rtt_ms\n0,1,290\n0,2,155\n1,2,220\n",
+        "# Pings\nfrom to latency\n0 1 290\n0 2 155\n1 2 220\n",
+        "from,to,loss,rtt_ms\n0,1,0,290\n0,2,0,155\n1,2,0,220\n",
+        ",0,1,2\n0,0,290,155\n1,290,0,220\n2,155,220,0\n",
+        "id;0;1;2\n0;;290;155\n1;;;220\n2;155;;\n",
+    ],
+)
+def test_regions_may_be_numbered_below_a_header(tmp_path: Path, text: str) -> None:
+    assert read(tmp_path, text) == "site-0 site-1 290, site-0 site-2 155, site-1 site-2 220"
+    assert read(tmp_path, text, ": 2, site-0") == "site-2 site-0 155"
+
+
 ERRORS = {
+    "0,1,290\n0,2,155\n1,2,220\n": "'0' must be the name of a region, which begins with a letter",
+    "a,b,c\n0,9,8\n9,0,7\n8,7,0\n": "line 2: '0' must be the name of a region",
+    "a,1,290\n": "or '1' a name that begins with a letter",
     "": "has no table",
     "0,40\n40,0\n": "line 1: '0' must be the name of a region",
     ",a,b\nc,1,2\nd,3,4\n": "line 2: 'c' must also be the title of a column",
