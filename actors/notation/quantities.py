@@ -35,7 +35,13 @@ class Number(NamedTuple):
         """Return a value in its unit. Raise ValueError, which says what would be right."""
         number = float(written) if isinstance(written, Decimal) else written
         if isinstance(written, str) and is_number(written):
-            number = parse_number(written, self.unit_key)
+            try:
+                number = parse_number(written, self.unit_key)
+            except ValueError:
+                if self.unit_key or self.highest >= 1_000_000:
+                    raise
+                # The advice to write M would lead out of the range.
+                raise ValueError(f"must be {self.text}, in plain digits") from None
         if isinstance(number, bool) or not isinstance(number, int | float):
             raise ValueError(f"must be {self.text}")
         if number == 0 and self.if_zero:

@@ -91,6 +91,7 @@ UNITS: Mapping[str, Mapping[str, Decimal]] = {
         **{f"{prefix} requests/s": size for prefix, size in _PREFIXES.items()},
     },
     "fraction": {"%": Decimal("0.01")},
+    "cores": {"cores": Decimal(1), "m": Decimal("0.001"), "%": Decimal("0.01")},
     "precision": {"%": Decimal(1)},
     "": _PREFIXES,  # A plain count, as in "10k".
 }
@@ -136,7 +137,9 @@ def _size_of(written: str, unit: str) -> Decimal:
         raise ValueError(f"{written} must be one of the units {', '.join(UNITS[unit])}")
     if re.fullmatch("[KMG]i?b", symbol) and (symbol, unit) != ("Gb", "megabytes"):  # Released.
         raise ValueError(f"{written} may mean bits or bytes; write {symbol[:-1]}B for bytes")
-    if symbol in ("m", "mrequests/s"):
+    if (symbol, unit) == ("M", "cores"):
+        raise ValueError("M means millions; write m for thousandths of a core")
+    if symbol in ("m", "mrequests/s") and unit != "cores":
         raise ValueError("m may mean thousandths or millions; write M for millions")
     return size
 
@@ -148,6 +151,10 @@ def _lookup_key(symbol: str) -> str:
     key = re.sub("(bit|b/s|bps)$", "bit/s", symbol).casefold()  # In a rate, a small b means bits.
     if key in ("b", "byte"):
         return "bytes"
+    if key in ("core", "cpu", "cpus", "vcpu", "vcpus"):
+        return "cores"
+    if key in ("mcore", "mcores", "mcpu"):
+        return "m"
     return key.replace("\N{GREEK SMALL LETTER MU}", "u")
 
 

@@ -29,9 +29,10 @@ _Rate = Annotated[
 ]
 _Cores = Annotated[
     float,
-    option(
+    quantity(
         "N",
         "CPU quota per host, if this machine has cgroups. 0 means no limit.",
+        unit="cores",
         min=0,
         max=cgroups.CORES_MAX,
     ),
