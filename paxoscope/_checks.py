@@ -13,6 +13,7 @@ from experiments.extras.checking.judging import FailedCas, judge_file
 from experiments.extras.checking.seeds import CheckResult, check_seeds
 from experiments.signals import signals_as_exceptions, with_hint
 from experiments.terminal import Terminal, note
+from paxoscope._arguments import check_single_values
 
 
 def check(
@@ -47,6 +48,7 @@ def check(
         >>> paxoscope.check("raft", seeds=range(2), replicas=3, faults="network")
         2 cases, no failure
     """
+    check_single_values(faults=faults, address=address)
     for protocol in protocols:
         if not isinstance(protocol, str | PathLike):
             reason = "must be names or files, one in each argument"
@@ -96,6 +98,7 @@ def judge(
     """
     if not isinstance(file, str | PathLike):
         raise ArgumentError("file", file, "must be the path of a history")
+    check_single_values(failed_cas=failed_cas)
     return judge_file(expand_home(file), initial=initial, failed_cas=failed_cas)
 
 

@@ -1,5 +1,6 @@
 """The results of a suite for programs and notebooks: tables, the main finding, and figures."""
 
+from collections.abc import Mapping
 from functools import cached_property
 from io import StringIO
 from os import PathLike
@@ -35,6 +36,7 @@ from experiments.text.headline import headline_of
 from experiments.text.methods.paragraph import methods_paragraph
 from experiments.text.methods.references import MARKDOWN
 from experiments.text.text_table import text_table_of
+from paxoscope._arguments import check_single_values
 
 _SETTINGS = ("protocol", "replicas", "clients")
 _MEASURES = ("throughput_rps", "latency_ms_p50", "latency_ms_p99", "cpu_us_per_request")
@@ -153,6 +155,7 @@ class Results:
             >>> results.table()[["protocol", "vs_protocol_direction"]].values.tolist()
             [['jpaxos', ''], ['spaxos', 'better']]
         """
+        check_single_values(subject=subject, measure=measure, by_load=by_load)
         sweep = self._sweep.at(OperatingPoint.given(p99_limit_ms, rate_rps))
         return as_frame(sweep.table(subject, measure), by_load=by_load)
 
@@ -213,6 +216,8 @@ class Results:
         The figure reference lists further options. Raise `InputError` if the figure or an option
         does not apply to these runs.
         """
+        is_selection = isinstance(options.get("where"), Mapping)
+        check_single_values(name=name, **(options | {"where": None} if is_selection else options))
         return figures.figure(self.folder, name, self.runs, None, **options)
 
     def save_figure(
@@ -224,6 +229,7 @@ class Results:
         main finding's figure. `width` is the paper's column width in cm, mm, in or pt. `options`
         are the same as for `figure`. Drawing needs Chrome or Chromium.
         """
+        check_single_values(file=file, width=width)
         path = Path(expanduser(file))
         images.save({path: self.figure(name, **options)}, images.parse_width(width))
         return path

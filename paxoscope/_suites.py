@@ -19,6 +19,7 @@ from experiments.suite.overrides import Setting, from_python, remarks_on_python
 from experiments.suite.parsing import suite_of_settings
 from experiments.suite.unused import unused_arguments
 from experiments.terminal import Terminal, note
+from paxoscope._arguments import check_single_values
 from paxoscope._results import Results
 
 
@@ -66,6 +67,7 @@ def run(
         >>> print(throughput["spaxos"] > throughput["jpaxos"])
         True
     """
+    check_single_values(suite=suite, out=out, address=address)
     if parallel is not None and not (isinstance(parallel, Integral) and parallel > 0):
         raise ArgumentError("parallel", parallel, "must be a whole number from 1")
     if "suite" in settings:
@@ -152,6 +154,7 @@ def compare(
         >>> comparison.points["verdict"].tolist()
         ['worse', 'worse']
     """
+    check_single_values(threshold=threshold)
     before = a if isinstance(a, Results) else load(a)
     after = b if isinstance(b, Results) else load(b)
     baseline, current = (Sweep(each.runs, each.folder) for each in (before, after))

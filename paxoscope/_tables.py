@@ -7,9 +7,10 @@ from typing import Literal
 import pandas as pd
 
 from actors.operating_system import expand_home
-from experiments.errors import InputError
+from experiments.errors import ArgumentError, InputError
 from experiments.schema.tables import TABLES
 from experiments.storage import store
+from paxoscope._arguments import check_single_values
 
 
 def runs(folder: str | PathLike[str]) -> pd.DataFrame:
@@ -63,7 +64,10 @@ def measurements(
         >>> timeline["run_id"].nunique()
         1
     """
+    check_single_values(folder=folder, table=table)
     if table not in TABLES:
         raise InputError(f"no table {table!r}: there are {', '.join(TABLES)}")
+    if not isinstance(run_ids, Iterable | None):
+        raise ArgumentError("run_ids", run_ids, "must be a run's id, or a list of ids")
     wanted = [run_ids] if isinstance(run_ids, str) else run_ids
     return store.measurements(table, expand_home(folder), wanted)

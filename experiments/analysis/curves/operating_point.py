@@ -10,7 +10,7 @@ from typing import Any, NamedTuple, Self
 
 import pandas as pd
 
-from experiments.errors import InputError
+from experiments.errors import InputError, quoted
 from experiments.schema.peak_roles import has_rates
 from experiments.schema.suite_order import CHOSEN_POINT, named_by_suite
 
@@ -46,14 +46,12 @@ class OperatingPoint(NamedTuple):
             raise InputError("p99_limit_ms and rate_rps: give only one of them")
         if rate_rps is not None:
             if not _is_in_range(rate_rps):
-                raise InputError(f"rate_rps {rate_rps!r}: must be {_RANGE}")
+                raise InputError(f"rate_rps {quoted(rate_rps)}: must be {_RANGE}")
             return cls(rate_rps=float(rate_rps))
         if p99_limit_ms is not None:
-            if not (
-                _is_in_range(p99_limit_ms) or (p99_limit_ms == 0 and p99_limit_ms is not False)
-            ):
+            if not (_is_in_range(p99_limit_ms) or (_is_number(p99_limit_ms) and p99_limit_ms == 0)):
                 advice = f"must be {_RANGE}, or 0 for the peaks"
-                raise InputError(f"p99_limit_ms {p99_limit_ms!r}: {advice}")
+                raise InputError(f"p99_limit_ms {quoted(p99_limit_ms)}: {advice}")
             return cls(float(p99_limit_ms))
         return None
 
@@ -88,5 +86,8 @@ def p99_limit_ms(table: pd.DataFrame) -> float:
 
 
 def _is_in_range(value: Any) -> bool:
-    is_number = isinstance(value, Real) and not isinstance(value, bool)
-    return is_number and _LOWEST <= value <= _HIGHEST
+    return _is_number(value) and _LOWEST <= value <= _HIGHEST
+
+
+def _is_number(value: object) -> bool:
+    return isinstance(value, Real) and not isinstance(value, bool)
