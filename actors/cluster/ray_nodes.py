@@ -39,6 +39,16 @@ def usable_nodes() -> dict[str, RayNode]:
     return _nodes_by_id(_usable_records())
 
 
+def memory_bytes() -> dict[str, float]:
+    """Return the memory that each usable node has declared to Ray, by id."""
+    kinds = ("memory", "object_store_memory")  # Only used pages of the object store take memory.
+    return {
+        node["NodeID"]: sum(node["Resources"].get(kind, 0.0) for kind in kinds)
+        for node in _usable_records()
+        if "memory" in node["Resources"]
+    }
+
+
 def worker_count() -> int:
     """Return how many nodes have joined the head and are alive, whether usable or not."""
     return len([node for node in ray.nodes() if node["Alive"]]) - 1

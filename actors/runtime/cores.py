@@ -1,4 +1,4 @@
-"""The cores that this process may use: its affinity mask, capped by its CPU quota.
+"""The cores and the memory that this process may use, given its affinity mask and its quotas.
 
 Linux sets quotas through *control groups*, as for a container. The groups form a tree of folders,
 and each group above a process limits it, too. See cgroups(7).
@@ -10,6 +10,8 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
+
+import psutil
 
 from actors.operating_system import PROCESS, KernelFile, allowed_cores
 
@@ -26,6 +28,17 @@ class CpuQuota(NamedTuple):
 def available_cores() -> int:
     """Return how many cores of this machine this process may use, at least 1."""
     return math.ceil(min(len(allowed_cores()), cpu_quota().cores))
+
+
+def available_memory_bytes(process: Path = PROCESS) -> int:
+    """Return the memory of this machine, or the lower limit of a container or a batch job."""
+    limits = [psutil.virtual_memory().total]
+    with suppress(OSError):  # Only Linux has control groups.
+        for group in _limiting_groups(process, "memory"):
+            for name in ("memory.max", "memory.limit_in_bytes"):  # Versions 2 and 1.
+                with suppress(OSError, ValueError):  # Without a limit, version 2 has "max".
+                    limits.append(int((group / name).read_text()))
+    return int(min(limits))
 
 
 def cpu_quota(process: Path | None = None) -> CpuQuota:

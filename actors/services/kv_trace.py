@@ -41,10 +41,10 @@ class KvTrace(DrawnWorkload):
         """For each key that the trace expects in the store, the row that first uses it."""
         self.loading = np.uint64(len(self._loaded_rows))
         bytes_by_key = self._value_bytes_by_key(config.request_bytes)
-        self._loaded_bytes = bytes_by_key[trace.keys[self._loaded_rows]]
+        self.loaded_bytes = bytes_by_key[trace.keys[self._loaded_rows]]
         """The size of the value with which each of those keys is inserted."""
         is_short = HAS_VALUE[trace.operations] & (trace.value_bytes < NUMBER_BYTES)
-        self._has_numbers = not (is_short.any() or (self._loaded_bytes < NUMBER_BYTES).any())
+        self._has_numbers = not (is_short.any() or (self.loaded_bytes < NUMBER_BYTES).any())
         """Whether every value is long enough to begin with the number of its request."""
         # With deletes, a missing key does not prove that nobody has written it. Then the
         # linearizability check learns `NOTHING` from such a read.
@@ -61,7 +61,7 @@ class KvTrace(DrawnWorkload):
         keys = drawn.keys + self._is_miss(drawn) * np.uint64(self._keys)
         drawn.operations[is_loading] = Operation.PUT
         value_bytes = drawn.value_bytes.astype(np.int64)
-        value_bytes[is_loading] = self._loaded_bytes[request_numbers[is_loading]]
+        value_bytes[is_loading] = self.loaded_bytes[request_numbers[is_loading]]
         # Each value begins with a unique number, so that a reply shows which write it has read.
         numbers = request_numbers + np.uint64(1) if self._has_numbers else None
         return Commands(drawn.operations, keys, request_numbers, value_bytes, numbers)

@@ -11,8 +11,11 @@ from msgspec.structs import asdict, replace
 from rich.text import Text
 
 from actors.notation.formatting import counted, format_duration, format_value, round_significant
+from actors.services.kv_filling import preloaded_keys
 from experiments.errors import InputError
+from experiments.runner import store_memory
 from experiments.runner.backends import check_runs
+from experiments.runner.on_ray.ray_address import find_cluster
 from experiments.runner.planning import simulation_cost
 from experiments.runner.planning.windows import with_planned_windows
 from experiments.runner.progress.machine_pace import slowness
@@ -32,6 +35,9 @@ POINTS_MAX = 200
 
 LONG_SWEEP_S = 600
 """A sweep that is expected to take longer gets advice on how to shrink it."""
+
+LARGE_STORE_BYTES = 1e9
+"""A key-value store that needs this much memory of a node is mentioned."""
 
 
 def print_plan(
@@ -55,8 +61,21 @@ def print_plan(
     progress = still_progress(forecast, simulations_at_once(parallel, address))
     total = progress.summary if runs else "all runs are finished"
     console.print(Text(f"{suite.name}: {total}", "bold"), soft_wrap=True)
+    if find_cluster(address):
+        _print_memory_per_node(console, runs)
     if progress.remaining_s() > LONG_SWEEP_S:
         _print_shorter_sweeps(console, suite, runs, simulations_at_once(parallel, address))
+
+
+def _print_memory_per_node(console: Terminal, runs: Sequence[RunSpec]) -> None:
+    """Print what a large store needs of a cluster, to which a dry run does not connect."""
+    needs_bytes = (
+        store_memory.needed_bytes(config, config.replicas if config.backend == "simulation" else 1)
+        for config in (run.config for run in runs)
+    )
+    if (size_bytes := max(needs_bytes, default=0.0)) >= LARGE_STORE_BYTES:
+        size = store_memory.format_bytes(size_bytes)
+        console.print(f"The store needs at least {size} of memory per node, or the run is refused.")
 
 
 def _print_shorter_sweeps(
@@ -95,6 +114,8 @@ def _ways_to_shrink(suite: Suite, runs: Sequence[RunSpec]) -> Iterator[tuple[str
     for key, values in axes.items():
         if len(values) > 1 and key != "protocol":
             yield "one value", f"{key}={values[0]}"
+    if keys := max(preloaded_keys(run.config) for run in runs):
+        yield "a smaller store", f"kv_keys={max(1, min(keys // 10, RunConfig().kv_keys))}"
     if not suite.searches_peaks:
         yield "shorter runs", "duration_s=1"
     elif "request_bytes" not in suite.axes:

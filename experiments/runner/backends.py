@@ -12,17 +12,24 @@ from typing import cast
 from actors.cluster.external_systems.host_node import why_links_cannot_be_cut
 from actors.cluster.telemetry import LiveMetrics
 from actors.faults import schedule
+from actors.runtime.cores import available_memory_bytes
 from actors.systems import registry
 from actors.transport.ports import declared_ports
 from experiments.errors import InputError
+from experiments.runner import store_memory
 from experiments.runner.on_ray.address_line import AddressLine
 from experiments.runner.on_ray.placement_floor import PlacementFloor
-from experiments.runner.on_ray.ray_address import find_cluster, warn_of_idle_nodes
+from experiments.runner.on_ray.ray_address import (
+    connected_cluster,
+    find_cluster,
+    warn_of_idle_nodes,
+)
 from experiments.runner.simulated.local_pool import LocalWorkerPool, WorkerPool
 from experiments.runner.simulated.simulated_backend import SimulatedBackend
 from experiments.runner.survey.suite_survey import SurveyingBackend
 from experiments.runner.sweep import Backend
 from experiments.suite import RunSpec
+from experiments.suite.run_config import RunConfig
 
 
 @dataclass
@@ -65,7 +72,10 @@ class Backends:
             if find_cluster(self.address):
                 self.close()
             self._backends[is_live] = self._opened.enter_context(self._create(is_live))
-        return self._backends[is_live], runs
+        backend = self._backends[is_live]
+        if isinstance(backend, SimulatedBackend):
+            self._fit_simulations(backend, [run.config for run in runs])
+        return backend, runs
 
     def open_live(self, run: RunSpec) -> SurveyingBackend:
         """Return the open backend of a live run, which can also survey its nodes."""
@@ -86,6 +96,22 @@ class Backends:
             warn_of_idle_nodes(self.address)
             check_own_ray(find_cluster(self.address), _cpus_needed(live))
 
+    def _fit_simulations(self, backend: SimulatedBackend, configs: Sequence[RunConfig]) -> None:
+        """Run fewer simulations at once if their stores are large. Raise InputError."""
+        largest = max(configs, key=store_memory.needed_bytes)
+        if not (needed_bytes := store_memory.needed_bytes(largest)):
+            backend.at_once = self.at_once
+            return
+        if find_cluster(self.address):
+            from actors.cluster import ray_nodes  # noqa: PLC0415 - Ray is slow to import.
+
+            nodes_bytes = list(ray_nodes.memory_bytes().values())
+            store_memory.check_fits_on_any(largest, nodes_bytes)
+        else:
+            nodes_bytes = [available_memory_bytes()]
+        fitting = store_memory.runs_fitting(needed_bytes, nodes_bytes)
+        backend.at_once = min(fitting, self.at_once or fitting)
+
     def _create(self, is_live: bool) -> Backend:
         if not is_live:
             return SimulatedBackend(worker_pool(self.address, self.sweep), self.at_once)
@@ -96,13 +122,26 @@ class Backends:
 
 
 def check_runs(runs: Sequence[RunSpec], address: str | None) -> None:
-    """Raise InputError if a live run is impossible there. This does not connect to Ray."""
+    """Raise InputError if a run is impossible there. This does not connect to Ray."""
+    cluster = find_cluster(address)
+    if cluster is None:
+        is_all_local = not _is_on_users_ray()
+        local = (run for run in runs if is_all_local or run.config.backend == "simulation")
+        store_memory.check_fits_here(run.config for run in local)
     if live := [run for run in runs if run.config.backend != "simulation"]:
-        cluster = find_cluster(address)
         _check_systems(live, cluster)
         if cluster is None:
             _check_nodes(live)
             _check_ports()
+
+
+def _is_on_users_ray() -> bool:
+    """Return whether the user's program has called `ray.init`, whose nodes may be remote."""
+    if not connected_cluster():
+        return False
+    from experiments.runner.on_ray.ray_connection import RayConnection  # noqa: PLC0415 - Slow.
+
+    return not RayConnection.is_any_open
 
 
 def _cpus_needed(runs: Sequence[RunSpec]) -> int:

@@ -30,8 +30,10 @@ from dashboards.app.form.run_on import BACKEND, CLUSTER
 from experiments.errors import InputError, brief
 from experiments.jobs.cluster_state import ClusterState
 from experiments.jobs.job_file import read_jobs
+from experiments.runner.on_ray.ray_address import find_cluster
 from experiments.runner.preparation import prepare_sweep
 from experiments.runner.rerun import HardwareChange, hardware_change
+from experiments.runner.store_memory import check_fits_here
 from experiments.suite import RunConfig, Suite, parse
 from experiments.suite.run_config import Value, conflicts, obstacle_to_peak
 from experiments.suite.scope import idle_axes
@@ -119,6 +121,8 @@ def review(
     result.idle_axes = dict(idle_axes(result.suite))
     try:
         size.check_memory(result.points)
+        if not (result.is_job or find_cluster(run_on.local_address(cluster))):
+            check_fits_here(result.points)
     except InputError as error:
         result.errors[WHOLE_SWEEP] = str(error)
         return result

@@ -51,14 +51,14 @@ def find_cluster(address: str | None) -> str | None:
     if cluster is None:
         return None
     # A program that has called `ray.init` has chosen its cluster.
-    return _connected_cluster() or cluster
+    return connected_cluster() or cluster
 
 
 def describe_place(address: str | None) -> str:
     """Return where a command with this address runs, such as "on this machine"."""
     cluster = find_cluster(address)
     if cluster is None:
-        connected = _connected_cluster()
+        connected = connected_cluster()
         if connected is None:
             return "on this machine"
         return f"on this machine and the Ray at {connected}"
@@ -84,7 +84,7 @@ def launched_workers() -> int:
 def warn_of_idle_nodes(address: str | None) -> None:
     """Warn once if a command has found no cluster, although its SLURM job has several nodes."""
     is_chosen = LOCAL in (address, _address_in_environment())
-    if is_chosen or find_cluster(address) or _connected_cluster():
+    if is_chosen or find_cluster(address) or connected_cluster():
         return
     nodes = os.environ.get("SLURM_JOB_NUM_NODES", "")
     if nodes.isdecimal() and int(nodes) > 1:
@@ -136,7 +136,7 @@ def _parse_options(command: list[str]) -> dict[str, str]:
     return {name: value for name, _, value in split_words}
 
 
-def _connected_cluster() -> str | None:
+def connected_cluster() -> str | None:
     """Return the address of the Ray that this process is connected to, if any."""
     ray = sys.modules.get("ray")
     if ray is None or not ray.is_initialized():

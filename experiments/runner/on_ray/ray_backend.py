@@ -212,6 +212,8 @@ class RayBackend:
             self._pool.shut_down()
             self._agents.shut_down()
         self._nodes.prepare([run.config for run in runs], is_private=self._connection.is_own)
+        if not self._connection.is_own:  # `check_runs` has checked this machine.
+            self._nodes.check_memory([run.config for run in runs])
         self._print_addresses(runs[0].config)
         return [self._with_final_windows(run) for run in runs]
 

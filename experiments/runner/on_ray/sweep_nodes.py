@@ -1,7 +1,9 @@
 """Gets the nodes for each run of a sweep: waits for missing ones, and for its turn on them."""
 
 import logging
+import math
 import time
+from collections import Counter
 from collections.abc import Callable, Collection, Sequence
 from functools import cached_property
 from itertools import chain
@@ -28,6 +30,7 @@ from actors.faults import schedule
 from actors.notation.formatting import counted, listed
 from experiments.errors import ConnectionFailed, RunFailed
 from experiments.metrics.run_result import RunResult
+from experiments.runner import store_memory
 from experiments.runner.on_ray.placement_floor import PlacementFloor
 from experiments.runner.on_ray.ray_address import launched_workers
 from experiments.suite.run_config import RunConfig
@@ -104,6 +107,19 @@ class SweepNodes:
         for config, layout in zip(configs, choice.layouts, strict=False):
             self._floor.note_layout(config, layout)
             self._lease.hold(layout.nodes)
+
+    def check_memory(self, configs: Sequence[RunConfig]) -> None:
+        """Raise InputError if a run's stores cannot fit on the nodes that `prepare` chose."""
+        if not any(map(store_memory.needed_bytes, configs)):
+            return
+        choice, memory_bytes = self._choice_for(configs), ray_nodes.memory_bytes()
+        for config, layout in zip(configs, choice.layouts, strict=False):
+            for node, hosts in Counter(layout.hosts).items():
+                place = f"the Ray node {self._nodes[node].address}"
+                store_memory.check_fits(config, hosts, memory_bytes.get(node, math.inf), place)
+        if not choice.layouts:
+            for_hosts = matching_nodes(self._nodes, *choice.demand.hosts) & memory_bytes.keys()
+            store_memory.check_fits_on_any(configs[0], [memory_bytes[node] for node in for_hosts])
 
     def placements(self, configs: Sequence[RunConfig]) -> list[PlacementConfig]:
         """Return the placement of each run. Raise RunFailed if a duet does not fit."""

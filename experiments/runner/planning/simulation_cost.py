@@ -21,6 +21,7 @@ from experiments.metrics.stopping_rule import Needs
 from experiments.model.capacity import batch_settings, open_batches
 from experiments.runner.planning import margins
 from experiments.runner.planning.load import Load, expected_load
+from experiments.runner.planning.loading_time import loading_s
 from experiments.runner.planning.windows import with_planned_windows
 from experiments.suite.run_config import BIN_S, RunConfig
 
@@ -71,7 +72,9 @@ VIRTUAL_S_MAX = 1000.0
 def run_s(config: RunConfig) -> float:
     """Return the wall time of a simulation or, on Ray, how long the clients run."""
     if config.backend != "simulation":
-        return config.load_s * config.dilation
+        # The warm-up passes while the clients load their store.
+        overrun_s = max(0.0, loading_s(config) - config.warmup_s)
+        return (config.load_s + overrun_s) * config.dilation
     return cpu_s(config)
 
 

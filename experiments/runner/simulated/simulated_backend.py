@@ -35,7 +35,7 @@ class SimulatedBackend:
 
     def __init__(self, workers: WorkerPool | None = None, at_once: int | None = None) -> None:
         self._workers = workers or LocalWorkerPool()
-        self._at_once = at_once
+        self.at_once = at_once
 
     def __enter__(self) -> Self:
         self._workers.__enter__()
@@ -46,7 +46,7 @@ class SimulatedBackend:
 
     def run_all(self, runs: Iterable[RunSpec]) -> Iterator[RunEvent]:
         """Execute the runs and yield their events."""
-        for run, event in map_unordered(self._workers, _simulate, runs, self._at_once):
+        for run, event in map_unordered(self._workers, _simulate, runs, self.at_once):
             match event:
                 case Submitted():
                     yield Started(run)

@@ -103,3 +103,11 @@ def test_the_usage_comes_from_the_cgroup_with_the_quota(
 ) -> None:
     _quota(tmp_path, membership, f"/ {mount}", {"a": files, "a/b": {"cpuacct.usage": "1"}})
     assert QuotaUsage(tmp_path).totals() == pytest.approx(expected)
+
+
+@pytest.mark.parametrize(
+    ("system", "file"), [(V2, "memory.max"), ("cgroup cgroup rw,memory", "memory.limit_in_bytes")]
+)
+def test_a_container_limits_the_memory(tmp_path: Path, system: str, file: str) -> None:
+    _quota(tmp_path, "0::/other", f"/ {system}", {"": {file: "5000"}, "other": {file: "max"}})
+    assert cores.available_memory_bytes(tmp_path) == 5000

@@ -247,3 +247,8 @@ def test_a_rerun_keeps_the_p99_limit_while_the_load_is_automatic(tmp_path: Path)
     assert edited(origin, tmp_path, arrival_rate_rps="100").suite.p99_limit_ms == 12.5
     assert not edited(origin, tmp_path, p99_limit_ms="").suite.p99_limit_ms
     assert not edited(origin, tmp_path, clients="3").suite.p99_limit_ms
+
+
+def test_a_store_that_cannot_fit_on_this_machine_is_refused(tmp_path: Path) -> None:
+    result = edited(EXAMPLE, tmp_path, workload=["ycsb-c"], kv_keys="4G")
+    assert "kv_keys" in result.errors[WHOLE_SWEEP]
