@@ -75,7 +75,7 @@ def test_a_different_scan_length_is_named_even_if_it_is_the_default(
 
 def test_a_large_file_is_refused_and_not_read_in_part(tmp_path: Path) -> None:
     with pytest.raises(InputError, match="workloadx"):
-        _point("recordcount=5\n" + "#\n" * 40_000 + "readproportion=0", tmp_path)
+        _point("recordcount=5\n" + "#\n" * 50_000 + "readproportion=0", tmp_path)
 
 
 @pytest.mark.parametrize(
