@@ -12,7 +12,7 @@ _ENTRY_BYTES = 130
 """A key's memory beyond its value: two objects and a dictionary slot. Measured: 131 to 161."""
 
 _SNAPSHOT_ENTRY_BYTES = 100
-"""A key's further memory during a snapshot, beyond the copy of its value. Measured: 96 to 119."""
+"""A key's further memory during a snapshot, beyond the copy of its value. Measured: 96 to 114."""
 
 
 class StoreSize(NamedTuple):
