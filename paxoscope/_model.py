@@ -6,6 +6,7 @@ from pathlib import Path
 
 from actors.operating_system import expand_home
 from dashboards import folder_report
+from experiments.errors import ArgumentError
 from experiments.extras.advice import advise as simulation
 from experiments.extras.advice.answer import Advice
 from experiments.extras.advice.question import Question
@@ -14,6 +15,7 @@ from experiments.extras.calibration.calibration_file import Calibration
 from experiments.signals import signals_as_exceptions
 from experiments.suite.overrides import Setting, from_python, remarks_on_python
 from experiments.terminal import Terminal, note
+from paxoscope._arguments import check_single_values
 from paxoscope._results import Results
 
 
@@ -81,6 +83,7 @@ def advise(
         >>> advice.recommended.name  # doctest: +SKIP
         'shared dissemination'
     """
+    check_single_values(one_order=one_order, out=out)
     given = {
         "replicas": replicas,
         "link_mbit_s": link_mbit_s,
@@ -144,6 +147,9 @@ def calibrate(
         >>> fit = paxoscope.calibrate("results/etcd_peaks")  # doctest: +SKIP
         >>> results = paxoscope.run("mine.toml", profile=fit.profile)  # doctest: +SKIP
     """
+    check_single_values(out=out, system=system, like=like)
+    if not isinstance(hold_out, Mapping | None):
+        raise ArgumentError("hold_out", hold_out, "must map settings to values")
     asked = from_python(settings)
     note(*remarks_on_python(asked))
     with signals_as_exceptions():

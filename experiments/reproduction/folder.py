@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 import pandas as pd
 
+from actors.notation.text_files import SIDE_FILE
 from experiments.errors import InputError
 from experiments.reproduction.claims import CLAIMS, Points, points_of
 from experiments.runner.progress.progress_display import warn_of_other_version
@@ -51,8 +52,8 @@ def lock_options(folder: Path, options: Mapping[str, object]) -> None:
     path = folder / files.OPTIONS_FILE
     content = json.dumps(options).encode()
     try:
-        existing = json.loads(path.read_bytes() if path.is_file() else content)
-    except ValueError as error:
+        existing = json.loads(SIDE_FILE.read(path) if path.is_file() else content)
+    except (ValueError, RecursionError) as error:
         raise InputError(f"{path}: not JSON: {error}") from error
     make_folder(folder)
     replace_file(path, json.dumps(existing).encode())

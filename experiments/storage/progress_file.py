@@ -17,6 +17,7 @@ import msgspec
 from msgspec import Struct
 
 from actors.faults.schedule import EventRow
+from actors.notation.text_files import SIDE_FILE
 from experiments.storage.atomic_files import replace_file
 from experiments.storage.completeness import PROGRESS_FILE, UNFINISHED_FILE
 from experiments.storage.run_placement import Placement
@@ -188,6 +189,6 @@ def load(folder: Path) -> Progress | None:
     try:
         if path.is_symlink() or not path.is_file():  # A pipe would block.
             return None
-        return msgspec.json.decode(path.read_bytes(), type=Progress)
-    except (OSError, msgspec.DecodeError, UnicodeDecodeError):
+        return msgspec.json.decode(SIDE_FILE.read(path), type=Progress)
+    except (OSError, ValueError, RecursionError):
         return None

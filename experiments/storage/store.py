@@ -31,7 +31,6 @@ both.
 
 import math
 import os
-import tomllib
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from functools import partial
@@ -44,6 +43,7 @@ import pandas as pd
 import pyarrow as pa
 from msgspec.structs import replace
 
+from actors.notation.text_files import STORED_SUITE
 from actors.protocols.clients.regions import normal_form
 from experiments.metrics.bottlenecks.detection import with_bottlenecks
 from experiments.metrics.failover import without_rounding_errors
@@ -97,6 +97,7 @@ from experiments.suite.revisions import (
     upgraded,
 )
 from experiments.suite.run_config import RunConfig
+from experiments.suite.toml_text import read_toml
 
 RUNS_FILE = "runs.parquet"
 SUITE_FILE = "suite.toml"
@@ -421,13 +422,13 @@ def read_suite(folder: str | Path) -> dict[str, Any]:
     """
     path = result_folder(folder) / SUITE_FILE
     with reading(path):
-        content = path.read_bytes()
+        content = STORED_SUITE.read(path)
         text, prefix, stored_digest = content.rpartition(_SUITE_DIGEST_PREFIX)
         if not prefix:  # Earlier releases wrote no digest.
             text = content
         elif stored_digest.decode().strip() != digest(text):
             raise ValueError("damaged, or changed since the suite was run; run the suite again")
-        return upgraded(unless_stated(prefix.decode()) | tomllib.loads(text.decode()))
+        return upgraded(unless_stated(prefix.decode()) | read_toml(text.decode()))
 
 
 def encode_suite(suite: Suite) -> bytes:

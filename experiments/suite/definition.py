@@ -6,7 +6,6 @@ sets of settings (`cases`). Each combination is a point, which is run `repeats` 
 
 import itertools
 import math
-import tomllib
 from collections.abc import Collection, Iterator, Mapping
 from pathlib import Path
 from typing import Annotated, Any, Literal, Self
@@ -16,6 +15,7 @@ import tomli_w
 from msgspec.structs import asdict, replace
 
 from actors.cluster.links import Link
+from actors.notation.text_files import STORED_SUITE
 from actors.systems.registry import find_protocol, is_system
 from experiments.suite.derived import FOLLOWERS, SOURCES, derived_defaults, followers_of
 from experiments.suite.links import with_tied_downlink
@@ -30,6 +30,7 @@ from experiments.suite.run_config import (
     digest_own_files,
     implied,
 )
+from experiments.suite.toml_text import read_toml
 
 AUTO = "auto"
 """In place of a value: the default, or what the planner or the search for the peak chooses."""
@@ -298,4 +299,5 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
         Its settings are not checked, since they may need files that are missing here.
         """
-        return msgspec.convert(tomllib.loads(text), cls)
+        STORED_SUITE.check(len(text))
+        return msgspec.convert(read_toml(text), cls)
