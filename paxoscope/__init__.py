@@ -3,7 +3,9 @@
 To write your own protocol or service, import from `paxoscope.protocol`. To measure your own
 external system, import from `paxoscope.system`.
 """
-# ruff: noqa: I001 # The first import decides where the others are found.
+# ruff: noqa: I001 # The first imports decide where the others are found.
+
+from paxoscope import _working_folder as _working_folder
 
 from typing import TYPE_CHECKING
 

@@ -5,6 +5,7 @@ from os import PathLike
 from pathlib import Path
 
 from actors.operating_system import expand_home
+from actors.plugins.extensions import importing_users_code
 from dashboards import folder_report
 from experiments.errors import ArgumentError
 from experiments.extras.advice import advise as simulation
@@ -103,7 +104,8 @@ def advise(
     plain = from_python({key: value for key, value in given.items() if value is not None})
     further = from_python(settings)
     note(*remarks_on_python({**plain, **further}))
-    question = Question.of({**plain, "one_order": one_order}, further)
+    with importing_users_code():
+        question = Question.of({**plain, "one_order": one_order}, further)
     folder = None if out is None else expand_home(out)
     with signals_as_exceptions():
         found = simulation.advise(question, folder, command="the same call")

@@ -1,7 +1,6 @@
 """The example protocol of docs/guides/protocol.md works with every command."""
 
 import os
-import re
 import shutil
 import subprocess
 import sys
@@ -11,15 +10,18 @@ from typing import TYPE_CHECKING
 
 import pandas as pd
 import pytest
+from msgspec.structs import replace
 from typer.testing import CliRunner
 
 from actors.checker.scenarios import Case, run_case
+from actors.plugins.extensions import importing_users_code
 from actors.protocols.registry import PROTOCOLS
 from experiments.cli.app import app
 from experiments.errors import InputError
 from experiments.extras.checking import message_counts
 from experiments.extras.checking.case_options import check_protocols
 from experiments.extras.teaching.playground import play, read_script
+from experiments.runner.simulated.local_pool import map_unordered
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.suite.run_config import RunConfig
 from tests.docs.pages import ROOT
@@ -47,9 +49,9 @@ def _own_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Non
 def test_a_protocol_in_the_current_folder_works_with_list_and_check() -> None:
     Path("broken.py").write_text("PROTOCOL = int('[/b]')")
     listed = CliRunner().invoke(app, ["list"]).output
-    assert re.search(rf"{NAME} +the leader copies all requests", listed)
-    assert re.search(r"this folder\s+broken +no protocol 'broken': ValueError", listed)
-    assert "'[/b]'" in listed
+    assert f"{NAME}.py" in listed
+    assert "broken.py" in listed
+    assert "'[/b]'" in CliRunner().invoke(app, ["check", "--protocol", "broken"]).stderr
     options = f"--protocol {NAME} --seeds 1 --replicas 3 --faults none".split()
     assert "no failure" in CliRunner().invoke(app, ["check", *options]).output
 
@@ -57,6 +59,7 @@ def test_a_protocol_in_the_current_folder_works_with_list_and_check() -> None:
 @pytest.mark.long
 @pytest.mark.usefixtures("_own_folder")
 def test_the_example_needs_six_messages_and_replicates_until_one_is_lost() -> None:
+    check_protocols([NAME])
     assert message_counts.count(NAME, "all", 3).network_messages == 6
     assert run_case(Case(1, NAME, 5, "none")).problems == []
     assert run_case(Case(1, NAME, 5, "network")).problems != []
@@ -90,6 +93,7 @@ def test_a_link_to_the_playground_does_not_import_code() -> None:
         ("my-own", example(), "its file name may contain only letters, digits and _"),
     ],
 )
+@importing_users_code()
 def test_a_mistake_in_a_protocol_is_reported_before_it_runs(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, file: str, source: str, problem: str
 ) -> None:
@@ -132,3 +136,18 @@ def test_the_example_runs_on_ray_without_a_computed_capacity(
     assert (row["protocol"], row["outcome"]) == (NAME, "ok")
     assert row["throughput_rps"] > 0
     assert pd.isna(row["capacity_rps"])
+
+
+@pytest.mark.ray
+@pytest.mark.long
+@pytest.mark.usefixtures("live")
+def test_tasks_on_ray_import_the_extension_that_they_run() -> None:
+    import ray
+
+    from experiments.runner.on_ray.ray_pool import RayWorkerPool
+
+    config = RunConfig(service="actors.services.null:SERVICE", warmup_s=0.1, duration_s=0.1)
+    config = replace(config, backend="simulation", network_delay_ms=5)
+    with RayWorkerPool(ray.get_runtime_context().gcs_address) as workers:
+        *_, (_, run) = map_unordered(workers, simulate, [config])
+    assert (run.outcome, run.safety) == ("ok", "ok")

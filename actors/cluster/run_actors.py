@@ -23,6 +23,7 @@ from actors.cluster.actor_logs import configure_logs
 from actors.cluster.code_version import OTHER_CODE_ADVICE, code_digest
 from actors.cluster.errors import ClusterError
 from actors.cluster.pinning import CorePool, cores_for
+from actors.plugins.extensions import importing_users_code
 from actors.protocols.clients.client_pool import Load, drain_timeout_s
 from actors.protocols.clients.latency_histogram import Counts, LatencyTable
 from actors.protocols.clients.loading import loading_failure
@@ -35,6 +36,8 @@ from actors.runtime.metrics import MetricsTable
 from actors.runtime.package_versions import measured_versions
 from actors.runtime.sampled_runner import POLL_S, SampledRunner
 from actors.runtime.tracing.raw_trace import RawTrace
+from actors.services.registry import SERVICES
+from actors.systems.registry import find_protocol
 from actors.transport.transport import TransportAddress
 
 _log = logging.getLogger(__name__)
@@ -59,6 +62,9 @@ class RunActor:
         run_id: str = "",
     ) -> None:
         _freeze_imports()
+        with importing_users_code():
+            find_protocol(config.protocol)
+            SERVICES.find(config.service)
         self._me = NodeId(self._role, number)
         self._run_id = run_id
         self._config = config

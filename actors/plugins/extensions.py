@@ -5,6 +5,9 @@ An extension is a global of a module, such as `SERVICE`. Its name may be:
 - the name of a built-in extension, which any module in the package of its kind defines;
 - the name of a user's file in the current folder: `chain` is `chain.py`;
 - `my_package.module:ATTRIBUTE`, for any other module.
+
+Stored results hold such names too, and may come from anyone. So a user's extension is imported only
+within `importing_users_code`. Everywhere else, `find` returns only what is imported already.
 """
 
 import importlib.util
@@ -12,7 +15,9 @@ import os
 import pkgutil
 import re
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
 from functools import cache
 from importlib.abc import InspectLoader
 from importlib.machinery import ModuleSpec
@@ -24,6 +29,22 @@ from actors.notation.spelling import did_you_mean, find_name
 from actors.plugins.user_code import digest_module, find_in_current_folder
 
 Kind = TypeVar("Kind")
+
+_may_import = ContextVar("may_import", default=False)
+
+
+@contextmanager
+def importing_users_code() -> Iterator[None]:
+    """Let `find` import a user's extensions in this block. Other threads are not affected.
+
+    Use it only to check what the user has asked to run, and in the workers that run it. Never read
+    stored results in the block.
+    """
+    token = _may_import.set(True)
+    try:
+        yield
+    finally:
+        _may_import.reset(token)
 
 
 class Extensions(Generic[Kind]):
@@ -44,7 +65,7 @@ class Extensions(Generic[Kind]):
         self._kind = kind
         self._package = package
         self._attribute = attribute
-        self._noun = attribute.lower()
+        self.noun = attribute.lower()
         self._check = check
         self._imported: dict[str, Kind] = {}
         """The user's extensions that `find` has imported from files."""
@@ -110,17 +131,19 @@ class Extensions(Generic[Kind]):
             return built_in[name]
         if name in self._loaded:
             return self._loaded[name]
+        if name in self._imported and not _may_import.get():
+            return self._imported[name]
         if ":" in name:
             return self._import(name)
         if Path(f"{name}.py").is_file():
             if not name.isidentifier():
                 why = "its file name may contain only letters, digits and _"
-                raise LookupError(f"no {self._noun} {name!r}: {why}")
+                raise LookupError(f"no {self.noun} {name!r}: {why}")
             return self._import(name)
         names = [*self.names(), *other_names()]
         no_file = f"; there is no {name}.py in this folder" if name.isidentifier() else ""
         hint = did_you_mean(name, names) or no_file
-        raise LookupError(f"no {self._noun} {name!r}: there are {', '.join(names)}{hint}")
+        raise LookupError(f"no {self.noun} {name!r}: there are {', '.join(names)}{hint}")
 
     def load(self, name: str, source: str) -> Kind:
         """Return the extension that a source text defines, and find it by `name` from now on.
@@ -147,6 +170,9 @@ class Extensions(Generic[Kind]):
 
     def _import(self, name: str) -> Kind:
         """Import and check a user's extension. Raise LookupError if anything is wrong with it."""
+        if not _may_import.get():
+            why = "its code is imported only if you name it in a suite or an option"
+            raise LookupError(f"no {self.noun} {name!r}: {why}")
         sys.meta_path.append(_CurrentFolder)
         try:
             if ":" in name:
@@ -157,11 +183,11 @@ class Extensions(Generic[Kind]):
                 self._check(extension)
         except (Exception, SystemExit) as error:  # A user's module may raise anything.
             reason = " ".join(f"{type(error).__name__}: {error}".split())
-            raise LookupError(f"no {self._noun} {name!r}: {reason}") from error
+            raise LookupError(f"no {self.noun} {name!r}: {reason}") from error
         finally:
             sys.meta_path.remove(_CurrentFolder)
         if not isinstance(extension, self._kind):
-            raise LookupError(f"no {self._noun} {name!r}: that is a {type(extension).__name__}")
+            raise LookupError(f"no {self.noun} {name!r}: that is a {type(extension).__name__}")
         self._imported[name] = extension
         return extension
 

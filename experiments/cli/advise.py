@@ -15,6 +15,7 @@ from rich.table import Table
 from rich.text import Text
 
 from actors.notation.formatting import format_duration
+from actors.plugins.extensions import importing_users_code
 from experiments.cli.report import write_report
 from experiments.cli.run import conclude
 from experiments.errors import EXIT_FAILED, ArgumentError
@@ -35,7 +36,8 @@ _HEADING_WIDTH_MAX = 11
 def run(given: Mapping[str, Any], settings: Mapping[str, Any], out: Path | None) -> int:
     """Answer the question with these fields and settings; return the exit code."""
     try:
-        question = Question.of(given, settings)
+        with importing_users_code():
+            question = Question.of(given, settings)
     except ArgumentError as error:  # Name the option of the command, instead of the field.
         option = option_of(error.name).removeprefix("--")
         raise ArgumentError(option, error.value, error.reason) from error

@@ -128,14 +128,8 @@ def _size(name: str) -> str:
 
 
 def _describe_users_extensions(extensions: Extensions[Any]) -> dict[str, str]:
-    """Return the descriptions of the files in the current folder, including invalid ones."""
-    descriptions = {}
-    for name in extensions.in_current_folder():
-        try:
-            descriptions[name] = f"{extensions.find(name).description} ({name}.py)"
-        except LookupError as error:
-            descriptions[name] = str(error)
-    return descriptions
+    """Describe the files in the current folder. They may be anyone's, so none is imported."""
+    return {name: f"the {extensions.noun} in {name}.py" for name in extensions.in_current_folder()}
 
 
 def _describe_built_in_extensions(extensions: Extensions[Any]) -> dict[str, str]:

@@ -240,6 +240,12 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
     def asked(self) -> Iterator[tuple[RunConfig, frozenset[str]]]:
         """Yield each point as the suite describes it, and the names of the settings given."""
+        # The digests of the user's own files make a run with changed code a different run.
+        for point, keys in self.described():
+            yield replace(point, own_files=digest_own_files(point)), keys
+
+    def described(self) -> Iterator[tuple[RunConfig, frozenset[str]]]:
+        """Yield what `asked` does without `own_files`, so that no file of the user's is needed."""
         cases = self.cases or {"": {}}  # A suite without cases has one that sets nothing.
         for case, settings_of_case in cases.items():
             axes = {key: self.axes[key] for key in self.axes if key not in settings_of_case}
@@ -271,9 +277,7 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         if lacked := rules.lacked - stated.keys():
             former = former_values(asdict(config))
             config = replace(config, **{key: former[key] for key in lacked})
-
-        # The digests of the user's own files make a run with changed code a different run.
-        return replace(config, own_files=digest_own_files(config))
+        return config
 
     def _is_planned(self, config: RunConfig) -> bool:
         """Return whether the planner, rather than a search, chooses what a point leaves unset."""

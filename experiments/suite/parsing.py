@@ -23,6 +23,7 @@ from msgspec.structs import asdict, replace
 from actors.notation.spelling import did_you_mean, find_name, parse_number
 from actors.notation.text_files import SUITE, decode
 from actors.operating_system import expand_home
+from actors.plugins.extensions import importing_users_code
 from experiments.errors import InputError, brief, quoted
 from experiments.suite.cases import Cases, override
 from experiments.suite.definition import (
@@ -90,6 +91,7 @@ def load_possible(path_or_name: str, overrides: Overrides) -> tuple[Suite, list[
     return replace(suite, cases=possible), list(conflicts_by_case.values())
 
 
+@importing_users_code()
 def suite_of_settings(settings: Overrides) -> Suite:
     """Return the suite that settings describe without a file. Raise InputError."""
     suite = parse({"name": "sweep"}, settings)
@@ -100,6 +102,7 @@ def suite_of_settings(settings: Overrides) -> Suite:
     return suite
 
 
+@importing_users_code()
 def _load(path_or_name: str, overrides: Overrides | Sequence[str]) -> tuple[Suite, dict[str, str]]:
     """Return a suite, and the first conflict between settings in each case that has one."""
     built_in = built_in_suites()

@@ -8,6 +8,7 @@ import pytest
 from typer.testing import CliRunner
 
 from actors.checker.scenarios import Case, run_case
+from actors.plugins.extensions import importing_users_code
 from actors.protocols.registry import PROTOCOLS
 from experiments.cli.app import app
 from experiments.extras.checking import message_counts
@@ -25,7 +26,8 @@ def _own_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Non
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(PROTOCOLS, "_imported", {})
     FILE.write_text(EXAMPLE)
-    yield
+    with importing_users_code():
+        yield
     sys.modules.pop(FILE.stem, None)
 
 

@@ -1,8 +1,10 @@
-"""Loads custom protocols from source text, for one test."""
+"""Loads custom protocols from source text for one test, and extensions from test modules."""
 
 import pytest
 
+from actors.plugins.extensions import importing_users_code
 from actors.protocols.registry import PROTOCOLS, Protocol
+from actors.services.registry import SERVICES
 from tests.docs.pages import blocks, read
 
 
@@ -10,6 +12,14 @@ def load(monkeypatch: pytest.MonkeyPatch, name: str, source: str) -> Protocol:
     """Return the protocol that `source` defines. It is known by `name` until the test ends."""
     monkeypatch.setattr(PROTOCOLS, "_loaded", dict(PROTOCOLS._loaded))
     return PROTOCOLS.load(name, source)
+
+
+def imported(name: str) -> str:
+    """Import a `module:ATTRIBUTE` as a suite that names it would, and return that name."""
+    extensions = PROTOCOLS if name.endswith("PROTOCOL") else SERVICES
+    with importing_users_code():
+        extensions.find(name)
+    return name
 
 
 def example() -> str:

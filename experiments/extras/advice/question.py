@@ -154,7 +154,8 @@ class Question(msgspec.Struct, frozen=True, omit_defaults=True):
     @property
     def folder_name(self) -> str:
         """The name of the result folder. It does not depend on the needs."""
-        settings = msgspec.json.encode([self.config(), sorted(self.settings)])
+        point = next(self.suite({"": {}}).points())  # With the digests of the user's own files.
+        settings = msgspec.json.encode([point, sorted(self.settings)])
         digest = hashlib.blake2b(settings, digest_size=3)
         return f"advise-{self.replicas}-hosts-{digest.hexdigest()}"
 
@@ -218,7 +219,8 @@ class Question(msgspec.Struct, frozen=True, omit_defaults=True):
 
     def config(self, case: Mapping[str, Value] | None = None) -> RunConfig:
         """Return the run config for a case; by default, for a single leader."""
-        return next(self.suite({"": dict(case or {})}).points())
+        config, _ = next(self.suite({"": dict(case or {})}).described())
+        return config
 
     def suite(self, cases: Mapping[str, Settings]) -> Suite:
         """Return the suite with these cases. A search chooses what a case leaves open."""

@@ -4,6 +4,7 @@
 """
 
 import math
+import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
@@ -11,6 +12,7 @@ import pandas as pd
 from msgspec.structs import replace
 
 from actors.protocols.registry import PROTOCOLS
+from actors.services.registry import SERVICES
 from actors.systems.registry import SYSTEMS
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.errors import ArgumentError, InputError
@@ -89,6 +91,10 @@ def fit_runs(runs: pd.DataFrame, system: str | None, like: str | None, hold_out:
     not fitted.
     """
     runs = measured.runs_of_system(runs, system)
+    if unknown := set(runs["service"]) - SERVICES.known().keys():
+        option = shlex.quote(f"service={min(unknown)}")
+        reason = f"its simulations would run the code of the service {min(unknown)!r}"
+        raise InputError(f"{reason}; if you trust that code, add --set {option}")
     points = aggregate_repeats(runs)
     model = Model(_choose_stand_in(str(points["protocol"].iloc[0]), like), measured.hosts_of(runs))
 

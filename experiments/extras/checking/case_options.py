@@ -16,6 +16,7 @@ from actors.checker.nemesis import CATALOGUE
 from actors.checker.scenarios import REQUESTS, SCENARIOS, Case, Outcome, run_case
 from actors.checker.specifications import find_monitor
 from actors.notation.formatting import listed
+from actors.plugins.extensions import importing_users_code
 from actors.protocols.registry import PROTOCOLS, replicated_protocols
 from actors.systems.registry import is_system
 from experiments.errors import ArgumentError, InputError
@@ -60,6 +61,7 @@ def remarks_on_scenario(protocols: Sequence[str], scenario: str, option: str) ->
             )
 
 
+@importing_users_code()
 def check_protocols(protocols: Iterable[str]) -> None:
     """Raise InputError unless each protocol is known, simulated and replicated.
 

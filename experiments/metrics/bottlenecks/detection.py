@@ -30,6 +30,7 @@ from msgspec.structs import replace
 
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.spaxos.batch_ids import ID_BYTES
+from actors.services.registry import SERVICES
 from experiments.metrics.bottlenecks.evidence import EVIDENCE, older_evidence
 from experiments.metrics.measurement_window import measured_window
 from experiments.metrics.offered_load import answers_offered_rate
@@ -281,12 +282,15 @@ def suspects(run: Run) -> list[Cause]:
 def better_options(row: RunOrPoint) -> str:
     """Return options with which the protocol of a run or a point has a clearly higher capacity.
 
-    The text is empty if there are none, or if the user has chosen the options.
+    The text is empty if there are none, or if the user has chosen the options. It is also empty
+    if the capacity depends on a user's service or trace, which readers of results do not have.
     """
     protocol = PROTOCOLS.built_in().get(row["protocol"])
     if protocol is None or row["protocol_options"]:
         return ""
     config = config_of({"seed": 0, **row}).workload_config()
+    if config.service not in SERVICES.built_in() or config.kv_trace:
+        return ""
     for options in protocol.tuned_options:
         with_options = capacity(replace(config, protocol_options=options))
         if with_options.throughput_rps * (1 - BATCH_LOSS_SHARE_MAX) > row["capacity_rps"]:

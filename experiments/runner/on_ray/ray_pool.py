@@ -4,7 +4,7 @@ import math
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, suppress
-from functools import cache
+from functools import cache, wraps
 from typing import Any, Self, TypeVar
 
 import ray
@@ -18,6 +18,7 @@ from actors.cluster.code_version import OTHER_CODE_ADVICE, code_digest
 from actors.cluster.demand import Demand
 from actors.cluster.node_selector import NodeSelector
 from actors.operating_system import allowed_cores, machine_id
+from actors.plugins.extensions import importing_users_code
 from actors.runtime.cores import CpuQuota, cpu_quota
 from experiments.errors import ConnectionFailed, RunFailed, WorkerLost
 from experiments.runner.on_ray.ray_address import launched_workers
@@ -94,7 +95,12 @@ class RayWorkerPool:
 
 @cache  # Ray sends the code to the cluster once for each result of `ray.remote`.
 def _as_task(work: Callable[[Any], Any]) -> Any:
-    return ray.remote(num_cpus=1, max_retries=0, scheduling_strategy="SPREAD")(work)
+    @wraps(work)
+    def task(item: Any) -> Any:
+        with importing_users_code():
+            return work(item)
+
+    return ray.remote(num_cpus=1, max_retries=0, scheduling_strategy="SPREAD")(task)
 
 
 def _count_cores() -> int:

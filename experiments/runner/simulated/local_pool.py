@@ -20,6 +20,7 @@ from multiprocessing.process import BaseProcess
 from threading import Thread
 from typing import Any, NamedTuple, Protocol, TypeVar
 
+from actors.plugins.extensions import importing_users_code
 from actors.runtime.cores import available_cores
 from experiments.errors import RunFailed, WorkerLost
 from experiments.search_path import without_users_code
@@ -179,7 +180,7 @@ def _serve(connection: Connection, gc_objects: int) -> None:
     """
     gc.set_threshold(gc_objects)
     Thread(target=_exit_with_parent, daemon=True).start()
-    with suppress(EOFError):
+    with suppress(EOFError), importing_users_code():
         while True:
             work, item = connection.recv()
             _send_report.set(_make_report_sender(connection))

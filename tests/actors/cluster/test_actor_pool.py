@@ -21,6 +21,7 @@ from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.suite.run_config import RunConfig
 from tests.support import command
 from tests.support.on_ray import TIMEOUT_S, idle_actors
+from tests.support.own_protocols import imported
 from tests.support.safety import assert_safe
 
 SHORT = {"replicas": 1, "clients": 4, "warmup_s": 0.0, "duration_s": 0.2, "cooldown_s": 0.0}
@@ -92,7 +93,9 @@ def test_dead_and_failed_actors_are_replaced(backend: RayBackend) -> None:
     now = processes_after(backend, clients=5)
     assert (len(now), kept.pid in now, killed.pid in now) == (2, True, False)
     with pytest.raises(RunFailed):
-        backend.run(RunConfig(**SHORT, service="tests.support.deliberate_bugs:FAILING_SERVICE"))
+        backend.run(
+            RunConfig(**SHORT, service=imported("tests.support.deliberate_bugs:FAILING_SERVICE"))
+        )
     assert idle_actors(backend) == []
     assert psutil.wait_procs([kept], TIMEOUT_S)[1] == []
 
@@ -117,11 +120,12 @@ def test_a_changed_file_of_the_user_runs_in_new_processes(tmp_path: Path) -> Non
 from pathlib import Path
 from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.suite.run_config import RunConfig
+from tests.support.own_protocols import imported
 
 with RayBackend() as backend:
     for version in (1, 22):
         Path("own.py").write_text({SERVICE!r} + f"VERSION = {{version}}")
-        print(backend.run(RunConfig(**{SHORT}, service="own")).safety)
+        print(backend.run(RunConfig(**{SHORT}, service=imported("own"))).safety)
 """
     ended = command.run("-c", program, program=[sys.executable], folder=tmp_path)
     (verdict,) = ended.out.splitlines()

@@ -1,12 +1,14 @@
 """The registry finds services by name in `actors.services`, or by full name in any module."""
 
 import sys
+from collections.abc import Iterator
 from pathlib import Path
 
 import numpy as np
 import pytest
 
 import actors.services
+from actors.plugins.extensions import importing_users_code
 from actors.protocols.config import WorkloadConfig
 from actors.protocols.request_batch import U32
 from actors.services import kv, null
@@ -21,6 +23,12 @@ SERVICE = ServiceDefinition(
 )
 NOT_A_SERVICE = 1
 """
+
+
+@pytest.fixture(autouse=True)
+def _importing() -> Iterator[None]:
+    with importing_users_code():
+        yield
 
 
 def test_the_services_of_the_package_are_found() -> None:

@@ -18,6 +18,7 @@ from actors.services.registry import ServiceDefinition
 from actors.simulation import run as run_module
 from actors.simulation.run import SimulationError, simulate_run
 from tests.support.deliberate_bugs import FailingService
+from tests.support.own_protocols import imported
 from tests.support.simulated import measure
 
 _instances = count(1)
@@ -121,7 +122,7 @@ def test_every_actor_is_measured() -> None:
 
 def test_the_failure_of_a_host_ends_the_run_with_its_error() -> None:
     """Even if the host is a follower, and the others could continue."""
-    service = "tests.actors.simulation.test_run:ONE_BROKEN"
+    service = imported("tests.actors.simulation.test_run:ONE_BROKEN")
     settings = WorkloadConfig(clients=5, network_delay_ms=1.0, service=service)
     with pytest.raises(SimulationError, match="replica-1 stopped: ZeroDivisionError"):
         simulate_run(settings, 0.2)
@@ -129,7 +130,7 @@ def test_the_failure_of_a_host_ends_the_run_with_its_error() -> None:
 
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
 def test_a_nondeterministic_service_makes_a_run_unsafe(protocol: str) -> None:
-    service = "tests.actors.simulation.test_run:DRAWING"
+    service = imported("tests.actors.simulation.test_run:DRAWING")
     settings = WorkloadConfig(protocol=protocol, clients=5, network_delay_ms=1.0, service=service)
     assert simulate_run(settings, 0.2).safety_violation == (
         "hosts 0 and 1 gave different replies within the first 1 batches"

@@ -1,13 +1,21 @@
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
+from actors.plugins.extensions import importing_users_code
 from actors.systems.registry import find_protocol, is_system, name_of
 from experiments.errors import InputError
 from experiments.extras.checking.case_options import check_protocols
 from experiments.runner.backends import check_runs
 from experiments.suite import Suite, expand
 from tests.support import tutorial_system
+
+
+@pytest.fixture(autouse=True)
+def _importing() -> Iterator[None]:
+    with importing_users_code():
+        yield
 
 
 @pytest.fixture

@@ -17,6 +17,7 @@ from experiments.schema.phases import ALL, SLOWEST
 from experiments.storage import store
 from tests.properties.drawn import stored
 from tests.support.breakdowns import IDLE_HOSTS, IDLE_PHASES_MS, phases_ms
+from tests.support.own_protocols import imported
 from tests.support.simulated import point
 
 ONLY_DELAY = {"clients": 1, "network_delay_ms": 5, "warmup_s": 0.1, "duration_s": 0.3}
@@ -221,7 +222,7 @@ def test_a_sample_that_lacks_the_slow_requests_is_not_shown() -> None:
 def test_a_users_protocol_has_a_breakdown_if_it_extends_a_built_in_replica(
     module: str, *, has_breakdown: bool
 ) -> None:
-    phases = phases_ms(run(protocol=f"tests.released.program.{module}:PROTOCOL"))
+    phases = phases_ms(run(protocol=imported(f"tests.released.program.{module}:PROTOCOL")))
     assert (phases["ordering"] > 9.9) == has_breakdown
 
 

@@ -13,6 +13,7 @@ from actors.protocols.execution.accesses import NOTHING
 from actors.protocols.verdict.operations import FAILED_S, Operations
 from actors.simulation.run import simulate_run
 from experiments.metrics.history_file import to_edn
+from tests.support.own_protocols import imported
 
 AS_OF_0_3_0 = """\
 {:process 0, :time 0, :type :invoke, :f :write, :value [4 1]}
@@ -39,7 +40,7 @@ def _decisions(text: str, folder: Path) -> set[str]:
 
 @pytest.mark.parametrize("writes", ["mixed", "put", "exchange"])
 def test_the_history_of_an_unsafe_run_has_the_same_violation(writes: Any, tmp_path: Path) -> None:
-    stale = "tests.support.deliberate_bugs:STALE_STORE"
+    stale = imported("tests.support.deliberate_bugs:STALE_STORE")
     config = WorkloadConfig(
         service=stale, kv_writes=writes, kv_keys=5, clients=6, network_delay_ms=1
     )

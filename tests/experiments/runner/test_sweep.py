@@ -24,6 +24,7 @@ from experiments.suite import RunSpec, Suite, expand, load_suite
 from experiments.suite.revisions import NEW_SETTINGS
 from experiments.suite.run_config import RunConfig
 from tests.support.fake_backend import REQUESTS_PER_CLIENT_AND_BIN, FakeBackend, measured
+from tests.support.own_protocols import imported
 from tests.support.recorded_sweep import Recorder
 
 SUITE = Suite(
@@ -206,7 +207,10 @@ def test_a_result_is_stored_even_if_its_capacity_cannot_be_computed(
     tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
     """Computing it calls the service, which may be the user's own."""
-    failing = {"service": "tests.support.deliberate_bugs:FAILING_SERVICE", "egress_mbit_s": 100.0}
+    failing = {
+        "service": imported("tests.support.deliberate_bugs:FAILING_SERVICE"),
+        "egress_mbit_s": 100.0,
+    }
     suite = msgspec.structs.replace(ONE_RUN, base=SUITE.base | failing)
     _sweep(tmp_path, FakeBackend(), suite)
     row = store.read_runs(tmp_path).iloc[0]

@@ -5,6 +5,7 @@ from functools import cache
 import pandas as pd
 import pytest
 
+from actors.plugins.extensions import importing_users_code
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.traits import Needs
 from experiments.runner.simulated.simulated_backend import simulate
@@ -238,6 +239,7 @@ def test_an_axis_that_affects_some_point_is_accepted(axes, base):
     assert not list(idle_axes(suite_with(axes, **base)))
 
 
+@importing_users_code()
 def test_a_users_protocol_may_read_any_setting(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "scoped.py").write_text(

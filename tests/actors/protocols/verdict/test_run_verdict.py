@@ -16,6 +16,7 @@ from actors.protocols.execution.service import Workload
 from actors.protocols.verdict.run_verdict import histories_of
 from actors.services.registry import SERVICES
 from actors.simulation.run import simulate_run
+from tests.support.own_protocols import imported
 
 STORE = WorkloadConfig(
     service="kv",
@@ -53,7 +54,7 @@ def test_stale_reads_are_found_even_if_all_replicas_agree(
     writes: Any, answers_max: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(answer_log, "ANSWERS_MAX", answers_max)
-    stale = "tests.support.deliberate_bugs:STALE_STORE"
+    stale = imported("tests.support.deliberate_bugs:STALE_STORE")
     metrics = simulate_run(replace(STORE, service=stale, kv_writes=writes), 0.1)
     assert metrics.safety_violation.startswith("not linearizable: ")
     assert "host 0 answered" in metrics.verdict.proof[0]
@@ -64,7 +65,7 @@ def test_stale_reads_are_found_even_if_all_replicas_agree(
 def test_a_store_that_loses_writes_is_caught_although_no_client_reads(groups: int) -> None:
     writes = replace(STORE, kv_get_fraction=0.0, protocol="raft", groups=groups)
     assert simulate_run(writes, 0.05).verdict[:2] == ("linearizable", 1.0)
-    stale = replace(writes, service="tests.support.deliberate_bugs:STALE_STORE")
+    stale = replace(writes, service=imported("tests.support.deliberate_bugs:STALE_STORE"))
     assert "was lost" in simulate_run(stale, 0.05).safety_violation
 
 

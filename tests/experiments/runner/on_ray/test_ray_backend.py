@@ -34,6 +34,7 @@ from experiments.suite import Suite, expand
 from experiments.suite.run_config import BIN_S, RunConfig
 from tests.support.fake_backend import measured
 from tests.support.on_ray import TIMEOUT_S, assert_nothing_is_left, run_until_valid
+from tests.support.own_protocols import imported
 from tests.support.recorded_sweep import Recorder
 from tests.support.safety import assert_safe
 
@@ -100,7 +101,7 @@ def _assert_tables_are_as_documented(config: RunConfig, measured: RunResult) -> 
 
 def test_a_stale_read_makes_a_run_invalid(live: RayBackend) -> None:
     config = RunConfig(
-        protocol="tests.support.deliberate_bugs:STALE_PROTOCOL",
+        protocol=imported("tests.support.deliberate_bugs:STALE_PROTOCOL"),
         reads_from="any_replica",
         service="kv",
         kv_writes="put",
@@ -204,7 +205,7 @@ def test_faults_happen_in_the_window_and_are_in_the_tables(live: RayBackend) -> 
 def test_an_exception_in_a_service_fails_its_run_but_not_the_sweep(
     live: RayBackend, tmp_path: Path
 ) -> None:
-    own = "tests.support.deliberate_bugs:FAILING_SERVICE"
+    own = imported("tests.support.deliberate_bugs:FAILING_SERVICE")
     suite = Suite(name="s", base=SHORT | {"replicas": 1}, axes={"service": [own, "null"]})
     with ResultsWriter(tmp_path, suite) as writer:
         run_all(suite, expand(suite), backend=live, results=writer, observers=[])

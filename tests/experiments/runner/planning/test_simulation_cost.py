@@ -5,6 +5,7 @@ from typing import Any
 
 import pytest
 
+from actors.plugins.extensions import importing_users_code
 from actors.protocols.registry import PROTOCOLS
 from experiments.runner.planning.simulation_cost import FIXED_S, cpu_s, longest_s
 from experiments.runner.planning.windows import with_planned_windows
@@ -69,6 +70,7 @@ def test_every_protocol_has_an_estimate_under_any_load(protocol: str, rate_rps: 
     assert FIXED_S < estimate < 1000
 
 
+@importing_users_code()
 def test_the_estimate_does_not_execute_a_service_of_the_user(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

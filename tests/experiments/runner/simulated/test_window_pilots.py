@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
+from actors.plugins.extensions import importing_users_code
 from actors.protocols.config import WorkloadConfig
 from actors.simulation.pilot import Pilot, PilotRun
 from actors.simulation.run import SimulationError
@@ -177,6 +178,7 @@ def test_a_failed_pilot_leaves_the_guess(monkeypatch: pytest.MonkeyPatch) -> Non
 
 @pytest.mark.long
 @pytest.mark.parametrize("exits", [False, True])
+@importing_users_code()
 def test_a_users_protocol_gets_pilots_that_cannot_end_the_driver(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, exits: bool
 ) -> None:
