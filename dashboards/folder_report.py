@@ -10,14 +10,14 @@ from pathlib import Path
 import tomli_w
 
 from dashboards.advice import advice_report
-from dashboards.report import suite_report
+from dashboards.report import report_files, suite_report
 from dashboards.reproduction import model_reports, reproduction_report
 from experiments.analysis.last_suite import last_suite
 from experiments.analysis.sweep import Sweep
 from experiments.errors import exporting
 from experiments.extras.calibration.calibration_file import CALIBRATION_FILE
 from experiments.model.model_errors import VALIDATION_FILE
-from experiments.storage import REPORT_FILE, RUNS_FILE, read_runs, replace_file
+from experiments.storage import read_runs
 from experiments.storage.reproduction_files import SCORECARD
 from experiments.storage.store import result_folder
 
@@ -26,9 +26,7 @@ from experiments.storage.store import result_folder
 def write(folder: Path) -> Path:
     """Write the report of a folder into it, and return its path. Raises ResultsError."""
     folder = result_folder(folder)
-    path = folder / REPORT_FILE
-    replace_file(path, render(folder).encode())
-    return path
+    return report_files.write(folder, render(folder))
 
 
 @exporting("the report")
@@ -47,18 +45,8 @@ def write_for(sweep: Sweep) -> Path:
     if (run_ids, suite) == (sorted(read_runs(folder)["run_id"]), last_suite(folder)):
         return of_folder
     digest = hashlib.sha256(repr((run_ids, suite)).encode()).hexdigest()[:8]
-    path, suite_file = folder / f"report-{digest}.html", f"report-{digest}.toml"
-    replace_file(folder / suite_file, tomli_w.dumps(suite).encode())
-    replace_file(path, suite_report.render_part(sweep, suite_file).encode())
-    return path
-
-
-def update(folder: Path) -> None:
-    """Write the report of a suite, unless there is one that is as new as the results."""
-    report = folder / REPORT_FILE
-    runs = folder / RUNS_FILE
-    if not report.is_file() or report.stat().st_mtime < runs.stat().st_mtime:
-        write(folder)
+    report = suite_report.render_part(sweep, f"report-{digest}.toml")
+    return report_files.write(folder, report, f"report-{digest}.html", tomli_w.dumps(suite))
 
 
 def render(folder: Path) -> str:

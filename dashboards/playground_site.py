@@ -28,7 +28,7 @@ from dashboards.playground.site import downloads, modules
 from experiments.errors import InputError
 from experiments.extras.teaching.exercises.catalogue import TUTORIAL, Exercise
 from experiments.extras.teaching.play_requests import FILES, answer_plays
-from experiments.storage import make_folder, replace_files
+from experiments.storage import Output
 
 _PAGE = "index.html"
 _ARCHIVE = "paxoscope.tar.xz"
@@ -44,7 +44,8 @@ def write(folder: Path, *, results: Iterable[Path] = (), offline: bool = False) 
     """Write the site, with the reports of result folders, and return its size in bytes.
 
     An `offline` site includes Pyodide and CodeMirror, so that it needs no other host. Raises
-    InputError if two result folders have the same name, or if a file cannot be read.
+    InputError if two result folders have the same name, if a file cannot be read, or if a user's
+    file is in the way.
     """
     reports = _by_report_name(results)
     lock = downloads.read_lock(offline=offline)
@@ -70,7 +71,8 @@ def write(folder: Path, *, results: Iterable[Path] = (), offline: bool = False) 
     files |= code_mirror
     for name, path in reports.items():
         files[f"reports/{name}.html"] = folder_report.render(path).encode()
-    _write_files(folder, files)
+    is_earlier_site = (folder / _ARCHIVE).is_file()
+    Output("site", folder, "choose another folder", lambda _: is_earlier_site).write(files)
     return sum(len(content) for content in files.values())
 
 
@@ -126,13 +128,6 @@ def _recorded_lessons() -> dict[str, bytes]:
         plays = answer_plays(urlencode(lesson.script))
         files[f"plays/{lesson.key}.json.gz"] = gzip.compress(plays.encode(), mtime=0)
     return files
-
-
-def _write_files(folder: Path, files: Mapping[str, bytes]) -> None:
-    paths = {folder / name: content for name, content in files.items()}
-    for parent in {path.parent for path in paths}:
-        make_folder(parent)
-    replace_files(paths, folder)
 
 
 def _exercise_for_editor(file: Exercise) -> dict[str, Any]:

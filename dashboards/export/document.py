@@ -22,7 +22,7 @@ from dashboards.figures.style import theme
 from experiments.analysis import Sweep, aggregate_repeats
 from experiments.errors import InputError, exporting
 from experiments.schema import is_valid
-from experiments.storage import PAPER, RUNS_FILE, digest, make_folder, read_runs, replace_files
+from experiments.storage import PAPER, RUNS_FILE, Output, digest, read_runs
 from experiments.text import (
     LATEX,
     MARKDOWN,
@@ -45,6 +45,7 @@ _THROUGHPUT_BY: Mapping[str, theme.FigureType[...]] = {
 }
 """Replacements for a sweep's throughput figure, by x setting, so files keep their names."""
 
+_WIDTH = re.compile(r"for columns of ([0-9.]+)cm")
 _PACKAGES = "% Needs \\usepackage{booktabs,graphicx,siunitx}, and references.bib.\n"
 
 
@@ -56,20 +57,20 @@ def update(folder: Path) -> None:
 
 def width_in(out: Path) -> float:
     """Return the column width in cm with which the folder `out` was written, or the default."""
-    match = re.search(r"for columns of ([0-9.]+)cm", _read_latex(out))
+    match = _WIDTH.search(_read_latex(out))
     return float(match[1]) if match else images.COLUMN_CM
 
 
 def _read_latex(out: Path) -> str:
     path = out / LATEX_FILE
-    return path.read_text("utf-8") if path.is_file() else ""
+    return path.read_text("utf-8", "replace") if path.is_file() else ""
 
 
 @exporting("the paper")
 def write(folder: Path, out: Path, width_cm: float) -> None:
     """Write the files for a paper with columns of this width into the folder `out`.
 
-    Raises InputError if there is no valid run, or no browser to draw with.
+    Raises InputError if there is no valid run, no browser, or a user's file in the way.
     """
     sweep = Sweep(read_runs(folder), folder)
     if not is_valid(sweep.runs).any():
@@ -77,15 +78,27 @@ def write(folder: Path, out: Path, width_cm: float) -> None:
     figure_by_name, caption_by_name = {}, {}
     for name, figure, caption in _figures(sweep):
         figure_by_name[name], caption_by_name[name] = figure, caption
-    make_folder(out)
-    float_by_name = _save_images(figure_by_name, out, width_cm)
+    pdfs, float_by_name = _draw_images(figure_by_name, width_cm)
     head = f"{_PACKAGES}% Made for columns of {width_cm:g}cm, {_results_stamp(folder)}.\n"
     texts = {
         LATEX_FILE: f"{head}\n{_latex_document(sweep, caption_by_name, float_by_name)}",
         MARKDOWN_FILE: _markdown_document(sweep, caption_by_name),
         REFERENCES_FILE: bibtex(cited(sweep.runs)),
     }
-    replace_files({out / name: text.encode() for name, text in texts.items()}, out)
+    remedy = "write the paper's files to another folder with `paxoscope paper --out`"
+    output = Output(PAPER, out, remedy, _is_of_earlier_release)
+    output.write(pdfs | {name: text.encode() for name, text in texts.items()})
+
+
+def _is_of_earlier_release(path: Path) -> bool:
+    """Return whether a file is beside generated LaTeX. References need a work that it cites."""
+    latex = _read_latex(path.parent)
+    if path.name == REFERENCES_FILE:
+        references = path.read_text("utf-8", "replace")
+        keys = re.findall(r"@\w+\{([^,]+),", references)
+        if references and not any(key in latex for key in keys):
+            return False
+    return _WIDTH.search(latex) is not None
 
 
 def _figures(sweep: Sweep) -> Iterator[tuple[str, go.Figure, str]]:
@@ -107,10 +120,10 @@ def _figures(sweep: Sweep) -> Iterator[tuple[str, go.Figure, str]]:
         yield plot.__name__, figure, caption
 
 
-def _save_images(
-    figure_by_name: Mapping[str, go.Figure], out: Path, width_cm: float
-) -> dict[str, str]:
-    """Write each figure as a PDF, and return its LaTeX environment by name.
+def _draw_images(
+    figure_by_name: Mapping[str, go.Figure], width_cm: float
+) -> tuple[dict[str, bytes], dict[str, str]]:
+    """Return each figure's PDF by its file name, and its LaTeX environment by its name.
 
     A figure that is too tall or too dense for one column spans two columns, if the page has two.
     """
@@ -121,10 +134,13 @@ def _save_images(
         is_wide = has_two_columns and images.size_problem(images.for_paper(figure, width_cm))
         floats[name] = "figure*" if is_wide else "figure"
         own_width_cm = 2 * width_cm if is_wide else width_cm
-        files.setdefault(own_width_cm, {})[out / f"{name}.pdf"] = figure
-    for own_width_cm, figure_by_path in files.items():
-        images.save(figure_by_path, own_width_cm)
-    return floats
+        files.setdefault(own_width_cm, {})[Path(f"{name}.pdf")] = figure
+    pdfs = {
+        path.name: content
+        for own_width_cm, figure_by_path in files.items()
+        for path, content in images.render(figure_by_path, own_width_cm).items()
+    }
+    return pdfs, floats
 
 
 def _latex_document(

@@ -1,7 +1,7 @@
 """Exports Plotly figures for papers as PDF, SVG or PNG.
 
 `for_paper` restyles a figure that was made for a screen, and lays it out for one column of a page.
-`save` then has Kaleido render it in Chrome or Chromium. Sizes are in CSS pixels, 96 to an inch.
+`render` then has Kaleido render it in Chrome or Chromium. Sizes are in CSS pixels, 96 to an inch.
 """
 
 import logging
@@ -69,7 +69,15 @@ def parse_width(text: str) -> float:
 
 
 def save(figures: Mapping[Path, go.Figure], width_cm: float, dpi: int = _PRINT_DPI) -> None:
-    """Draw each figure for a column of this width, into its file. A PNG has `dpi` dots per inch.
+    """Replace each file with its figure, as `render` draws it."""
+    for path, content in render(figures, width_cm, dpi).items():
+        replace_file(path, content)
+
+
+def render(
+    figures: Mapping[Path, go.Figure], width_cm: float, dpi: int = _PRINT_DPI
+) -> dict[Path, bytes]:
+    """Return each file's figure, drawn for a column of this width. A PNG has `dpi` dots per inch.
 
     Logs a warning if no font has some of their characters. Raises InputError if the browser is
     missing or fails, or if a file has none of the `FORMATS`.
@@ -92,14 +100,14 @@ def save(figures: Mapping[Path, go.Figure], width_cm: float, dpi: int = _PRINT_D
         except Exception as error:  # The errors of Kaleido and its browser share no other class.
             reason = " ".join([f"{type(error).__name__}:", *str(error).splitlines()[:1]])
             raise InputError(f"the browser could not draw the image ({reason})") from error
-        for path, file in temporary_files.items():
-            replace_file(path, file.read_bytes())
+        contents = {path: file.read_bytes() for path, file in temporary_files.items()}
     if missing := without_font(printed.values()):
         _log.warning(
             "warning: no installed font has the characters %s, so they are drawn as boxes; "
             "install a font that has them, such as one of the Noto fonts",
             shorten(missing),
         )
+    return contents
 
 
 def for_paper(figure: go.Figure, width_cm: float) -> go.Figure:

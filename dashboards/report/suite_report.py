@@ -15,7 +15,7 @@ from dashboards.export.tables import latex_with_notes
 from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.failures import Failure
 from dashboards.figures.selection.choices import further_figures, leading_map
-from dashboards.report import cards, first_screen, html
+from dashboards.report import cards, first_screen, html, report_files
 from dashboards.report.cards import Card
 from dashboards.report.first_screen import FigureSlot
 from dashboards.report.run_table import constant_settings, environment, peak_table, run_table
@@ -30,13 +30,11 @@ from experiments.analysis import (
 from experiments.errors import exporting
 from experiments.schema import is_valid
 from experiments.storage import (
-    REPORT_FILE,
     SUITE_FILE,
     ResultsError,
     read_notes,
     read_runs,
     read_suite,
-    replace_file,
 )
 from experiments.suite import Profile, is_own
 from experiments.text import (
@@ -84,8 +82,7 @@ class _Section(NamedTuple):
 def write(folder: Path, sweep: Sweep | None = None) -> Path:
     """Write a sweep's report and summary, and return the report's path. Raises ResultsError."""
     sweep = sweep or Sweep(read_runs(folder), folder)
-    path = folder / REPORT_FILE
-    replace_file(path, render_folder(folder, sweep).encode())
+    path = report_files.write(folder, render_folder(folder, sweep))
     save_summary(folder, summarize(sweep, stamp_of(folder)))
     return path
 

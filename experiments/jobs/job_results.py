@@ -17,6 +17,7 @@ from experiments.errors import InputError
 from experiments.jobs.job_client import RayJobClient
 from experiments.jobs.local_folder import open_folder
 from experiments.jobs.run_download import Download, OnRun, SeenRuns, download_runs, parse_suite
+from experiments.reproduction.folder import refuse_users_files
 from experiments.storage import store
 from experiments.storage.atomic_files import make_folder, replace_files
 from experiments.storage.completeness import PROGRESS_FILE
@@ -120,6 +121,7 @@ class ReproductionResults:
 
     def check_folder(self, folder: Path) -> None:
         """Create a folder. Raise InputError if it holds a reproduction with other options."""
+        refuse_users_files(folder)
         make_folder(folder)
         remote_content = self._read(OPTIONS_FILE)
         local_options = read_options(folder)

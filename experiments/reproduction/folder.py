@@ -1,6 +1,7 @@
 """Fills the folder of a reproduction: runs the suites that it lacks, and keeps its scorecard."""
 
 import json
+import os
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -49,19 +50,29 @@ def lock_options(folder: Path, options: Mapping[str, object]) -> None:
     """Reserve a folder for these options, because runs with other options must not be mixed in."""
     if link := link_out(folder, folder):
         raise InputError(f"{link}: points outside {folder}; choose another folder with --out")
+    refuse_users_files(folder)
     path = folder / files.OPTIONS_FILE
     content = json.dumps(options).encode()
     try:
         existing = json.loads(SIDE_FILE.read(path) if path.is_file() else content)
     except (ValueError, RecursionError) as error:
         raise InputError(f"{path}: not JSON: {error}") from error
-    make_folder(folder)
-    replace_file(path, json.dumps(existing).encode())
     if existing != json.loads(content):
         reason = (
             f"holds a reproduction of another kind, {existing}; choose another folder with --out"
         )
         raise InputError(f"{folder}: {reason}")
+    make_folder(folder)
+    replace_file(path, content)
+
+
+def refuse_users_files(folder: Path) -> None:
+    """Raise InputError if a folder is no reproduction yet, but has a file that one would write."""
+    if not (folder / files.OPTIONS_FILE).is_file():
+        for name in (files.OPTIONS_FILE, files.SCORECARD, files.COMMANDS, files.MESSAGES):
+            if os.path.lexists(folder / name):
+                reason = f"holds {name}, but no reproduction; choose another folder with --out"
+                raise InputError(f"{folder}: {reason}")
 
 
 def run_and_judge(

@@ -13,6 +13,7 @@ import msgspec
 
 from experiments.extras.calibration.fit import modelled_usage
 from experiments.extras.calibration.prediction import (
+    SIMULATIONS,
     Peak,
     Settings,
     config_with,
@@ -39,7 +40,7 @@ from experiments.runner.preparation import prepare_sweep
 from experiments.runner.suite_run import run_suite
 from experiments.schema.rows import Run, cell
 from experiments.storage import presentations
-from experiments.storage.atomic_files import replace_file
+from experiments.storage.generated_files import Output
 from experiments.suite import load_suite
 from experiments.terminal import Terminal
 
@@ -47,6 +48,9 @@ from experiments.terminal import Terminal
 def validate(out: Path | None, console: Terminal, address: str | None = None) -> Validation:
     """Simulate each outside measurement, store the scorecard in `out`, and return it."""
     folder = out or Path("results") / "validation"
+    is_earlier = (folder / SIMULATIONS).is_dir()
+    output = Output("validation", folder, "choose another --out", lambda _: is_earlier)
+    output.check([VALIDATION_FILE])
     studies = sources()
     models = {study.name: fitted_settings(study) for study in studies}
     models |= {study.name: models[study.costs_of] for study in studies if study.costs_of}
@@ -94,7 +98,7 @@ def validate(out: Path | None, console: Terminal, address: str | None = None) ->
         for study in studies
     ]
     validation = Validation(str(folder), compared)
-    replace_file(folder / VALIDATION_FILE, msgspec.json.format(msgspec.json.encode(validation)))
+    output.write({VALIDATION_FILE: msgspec.json.format(msgspec.json.encode(validation))})
     return validation
 
 

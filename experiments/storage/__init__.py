@@ -7,6 +7,7 @@ from experiments.on_demand import exports_of
 if TYPE_CHECKING:
     from experiments.storage.atomic_files import make_folder, replace_file, replace_files
     from experiments.storage.bundle import PAPER
+    from experiments.storage.generated_files import Output
     from experiments.storage.joined_runs import measurements_of
     from experiments.storage.notes import read_notes
     from experiments.storage.presentations import (

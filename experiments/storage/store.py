@@ -503,6 +503,11 @@ class StoredRuns:
         if not is_result_folder and (user_file := _first_user_file(self.folder)):
             reason = f"holds {user_file}, but no {SUITE_FILE}; choose another folder"
             raise ResultsError(f"{self.folder}: {reason}")
+        has_runs = any((self.folder / name).exists() for name in (RUNS_FILE, *TABLES))
+        has_only_suite = is_result_folder and not has_runs
+        if has_only_suite and _SUITE_DIGEST_PREFIX not in (self.folder / SUITE_FILE).read_bytes():
+            reason = f"holds your own {SUITE_FILE}, which would be replaced"
+            raise ResultsError(f"{self.folder}: {reason}; choose another folder")
 
     def _load_runs(self) -> bool:
         """Load the stored rows, and return whether the suite changes their precision."""

@@ -122,7 +122,7 @@ def test_features_combine(names, tmp_path, monkeypatch) -> None:
     ended = {}
     monkeypatch.setattr(window_pilots, "BUDGET_S_MIN", 0.0)  # They would outlast these brief runs.
     use_fake_backends(monkeypatch, lambda _: CachedSimulator(ended))
-    monkeypatch.setattr(images, "save", lambda *_: None)  # It needs a browser. Layouts still run.
+    monkeypatch.setattr(images, "render", lambda *_: {})  # It needs a browser. Layouts still run.
     *_, load, axes, repeats = names
     top_level, of_load = LOADS[load]
     base = features(names) | of_load

@@ -17,6 +17,7 @@ from pathlib import Path
 import msgspec
 from msgspec.structs import replace
 
+from actors.plugins.extensions import importing_users_code
 from experiments.errors import ArgumentError, InputError
 from experiments.extras.advice.advise import advise
 from experiments.extras.advice.answer import Advice
@@ -39,7 +40,7 @@ from experiments.schema import bottleneck
 from experiments.schema.bottleneck_names import describe_bottleneck
 from experiments.schema.variants import SETTINGS as VARIANT_SETTINGS
 from experiments.storage import presentations, store
-from experiments.storage.atomic_files import replace_file
+from experiments.storage.generated_files import Output
 from experiments.suite.overrides import Overrides, as_list
 from experiments.suite.profile_file import Profile
 from experiments.suite.run_config import IMPLIED, Value, check_setting, conflicts
@@ -65,12 +66,7 @@ def calibrate(
     not fitted. `asked` has further settings to predict. Raise InputError and RunFailed.
     """
     asked = asked or {}
-    for key in asked:
-        if key in IMPLIED:
-            raise InputError(
-                f"cannot predict a {key}, since it would clash with the calibration; give single "
-                "settings, such as egress_mbit_s=1000"
-            )
+    _check_asked(asked)
     results_folder = store.result_folder(results)
     runs = store.read_runs(results_folder)
     try:
@@ -83,6 +79,9 @@ def calibrate(
     system = str(fit.peaks[0].row["protocol"])
     absolute_folder = results_folder.resolve()
     out_folder = out or absolute_folder.with_name(f"{absolute_folder.name}-calibration")
+    is_earlier = (out_folder / CALIBRATION_FILE).is_file()
+    output = Output("calibration", out_folder, "choose another --out", lambda _: is_earlier)
+    output.check([PROFILE_FILE, CALIBRATION_FILE])
     profile = Profile(f"calibrated on {system}", fit.model.limits(fit.costs, fit.fitted))
     main_point = _main_point(fit.peaks)
     to_simulate = _settings_to_simulate(fit.model.protocol, fit.peaks, main_point, asked)
@@ -98,17 +97,28 @@ def calibrate(
         has_syncs=main_point.row["crash_model"] == "full",
     )
     profile = profile._replace(error_percent=calibration.error_percent)
-    replace_file(out_folder / PROFILE_FILE, profile.to_toml().encode())
 
     try:
         advice = advise(_question_for_advice(main_point, profile), out_folder / ADVICE_FOLDER)
         calibration.points.extend(_offloaded_points(advice, calibration))
     except InputError as error:  # The fit is useful without the designs.
         calibration.notes.append(f"The designs cannot be compared on these hosts: {error}.")
-    replace_file(
-        out_folder / CALIBRATION_FILE, msgspec.json.format(msgspec.json.encode(calibration))
-    )
+    stored = msgspec.json.format(msgspec.json.encode(calibration))
+    output.write({PROFILE_FILE: profile.to_toml().encode(), CALIBRATION_FILE: stored})
     return calibration
+
+
+@importing_users_code()
+def _check_asked(asked: Overrides) -> None:
+    """Raise InputError for a setting that cannot be predicted. Import the code that they name."""
+    for key, values in asked.items():
+        if key in IMPLIED:
+            raise InputError(
+                f"cannot predict a {key}, since it would clash with the calibration; give single "
+                "settings, such as egress_mbit_s=1000"
+            )
+        for value in as_list(values):
+            check_setting(key, value)
 
 
 # --- Predictions --------------------------------------------------------------------------------

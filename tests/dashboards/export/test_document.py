@@ -18,15 +18,14 @@ READS_ARE_SLOWER = {"read_ms_p50": 2.0, "write_ms_p50": 1.0}
 
 @pytest.fixture(autouse=True)
 def drawn(monkeypatch: pytest.MonkeyPatch) -> list[float]:
-    """Write empty images, and return the width of each set."""
+    """Draw empty images, and return the width of each set."""
     widths = []
 
-    def save(figures: dict[Path, go.Figure], width_cm: float) -> None:
+    def render(figures: dict[Path, go.Figure], width_cm: float) -> dict[Path, bytes]:
         widths.append(width_cm)
-        for path in figures:
-            path.write_bytes(b"")
+        return dict.fromkeys(figures, b"")
 
-    monkeypatch.setattr(images, "save", save)
+    monkeypatch.setattr(images, "render", render)
     return widths
 
 

@@ -1,5 +1,4 @@
 import errno
-import os
 import re
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -12,7 +11,7 @@ from dashboards.figures.open_loop import latency_at_equal_load
 from dashboards.figures.style import theme
 from dashboards.figures.transport_cost import transport_costs
 from dashboards.report import plotly_script, suite_report
-from experiments.storage.store import RUNS_FILE, ResultsWriter
+from experiments.storage.store import ResultsWriter
 from experiments.storage.table_files import ResultsError
 from experiments.suite import Suite
 from tests.support.pages.report_page import WARNINGS_HEADING, Page
@@ -77,19 +76,6 @@ def test_the_report_explains_error_bars_only_if_there_are_some(page: str) -> Non
 
 
 @pytest.mark.long
-def test_the_report_is_updated_once_there_are_new_results(tmp_path: Path) -> None:
-    write_results(tmp_path, runs_of(clients=(10,)))
-    folder_report.update(tmp_path)
-    report, runs = tmp_path / "report.html", tmp_path / RUNS_FILE
-    report.write_text("as new as the results")
-    folder_report.update(tmp_path)
-    assert report.read_text() == "as new as the results"
-    os.utime(runs, (runs.stat().st_atime, report.stat().st_mtime + 1))
-    folder_report.update(tmp_path)
-    assert "<html" in report.read_text()
-
-
-@pytest.mark.long
 def test_runs_with_faults_begin_with_the_downtime(tmp_path: Path) -> None:
     runs, *over_time = results_with_faults("", "2 kill host leader")
     names = ("timeline", "latency", "events")
@@ -128,8 +114,9 @@ def test_a_report_that_cannot_be_written_keeps_the_earlier_one(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A new report is written to another file, which then replaces the earlier one."""
+    monkeypatch.setattr(suite_report, "render_folder", lambda *_: "earlier")
+    folder_report.write(tmp_path)
     monkeypatch.setattr(suite_report, "render_folder", lambda *_: "later")
-    (tmp_path / "report.html").write_text("earlier")
     before = sorted(tmp_path.iterdir())
 
     def refuse(_: int) -> None:

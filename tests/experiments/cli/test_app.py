@@ -426,9 +426,9 @@ def test_a_report_is_not_written_through_a_link(bench: Bench, tmp_path: Path) ->
     bench.run()
     (tmp_path / "thesis").write_text("not theirs")
     (bench.out / "report.html").symlink_to(tmp_path / "thesis")
-    reason = f"{bench.out}/report.html: leads out of the folder"
-    reason += "; the report was not written, but the runs are saved"
-    _assert_usage_error(_invoke("report", str(bench.out)), reason)
+    refused = _invoke("report", str(bench.out))
+    assert refused.exit_code == 2
+    assert "report.html" in refused.stderr
     assert (tmp_path / "thesis").read_text() == "not theirs"
 
 

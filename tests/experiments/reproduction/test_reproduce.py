@@ -276,7 +276,7 @@ def test_a_folder_that_cannot_be_written_is_reported(stage: Stage) -> None:
 
 @pytest.mark.long
 def test_a_damaged_commands_file_is_tolerated(stage: Stage) -> None:
-    stage.folder.mkdir()
+    stage.run("--figure", "messages")
     (stage.folder / "commands.txt").write_bytes(b"\xff\n")
     assert stage.run("--figure", "messages").exit_code == 0
     assert invoke("bundle", str(stage.folder)).exit_code == 0

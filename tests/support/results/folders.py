@@ -69,3 +69,9 @@ def write_reproduction(root: Path, name: str = "rep", clients: Sequence[int] = (
     (folder / "scorecard.json").write_text(json.dumps(SCORES))
     write_suite(folder, "srds12_clients", runs_of(clients=tuple(clients)))
     return folder
+
+
+def contents_of(folder: Path) -> dict[str, bytes]:
+    """Return each file below a folder by its relative path, to show what a command has changed."""
+    paths = filter(Path.is_file, folder.rglob("*"))
+    return {path.relative_to(folder).as_posix(): path.read_bytes() for path in paths}

@@ -115,6 +115,16 @@ def test_wrong_arguments_are_refused_before_any_simulation(
     assert not (tmp_path / "out").exists()
 
 
+@pytest.mark.system
+def test_a_users_profile_is_refused_before_any_simulation(
+    results: paxoscope.Results, tmp_path: Path
+) -> None:
+    (tmp_path / "profile.toml").write_text("mine")
+    with pytest.raises(InputError, match=r"profile\.toml"):
+        paxoscope.calibrate(results, out=tmp_path)
+    assert [path.read_text() for path in tmp_path.iterdir()] == ["mine"]
+
+
 @pytest.mark.parametrize(
     ("asked", "expected"),
     [
