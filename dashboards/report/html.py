@@ -1,5 +1,6 @@
 """Renders the templates of reports as self-contained HTML pages."""
 
+import re
 from collections.abc import Callable
 
 import plotly.graph_objects as go
@@ -56,6 +57,8 @@ def _phone_share(column: Column) -> int:
     return {"ratio": 7, "number": 6}.get(column.role, 0)
 
 
+_FIGURE_ID = re.compile(r'<div id="([0-9a-f-]{36})" class="plotly-graph-div"')
+
 _ENVIRONMENT = Environment(
     loader=PackageLoader("dashboards.report"),
     autoescape=True,
@@ -77,8 +80,14 @@ _ENVIRONMENT.globals |= {
 
 
 def render(template: str, **values: object) -> str:
-    """Render a template as HTML. Strings in `values` are escaped."""
-    return _ENVIRONMENT.get_template(template).render(values)
+    """Render a template as HTML. Strings in `values` are escaped.
+
+    Plotly's random ids become numbers, so that the same values give the same page.
+    """
+    page = _ENVIRONMENT.get_template(template).render(values)
+    for number, random_id in enumerate(_FIGURE_ID.findall(page)):
+        page = page.replace(random_id, f"figure-{number}")
+    return page
 
 
 def render_macro(template: str, macro: str, *arguments: object) -> str:

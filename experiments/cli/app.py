@@ -691,15 +691,9 @@ def bundle(
     ] = None,
 ) -> None:
     """Pack results and code into one archive, for artifact evaluation."""
-    from dashboards import folder_report
-    from dashboards.export import document
-    from experiments.storage import bundle as bundling
-    from experiments.storage.store import RUNS_FILE
+    from experiments.cli import bundle as command
 
-    if (folder / RUNS_FILE).is_file():  # The archive gets a current report.
-        document.update(folder)
-        folder_report.update(folder)
-    print(visible(f"bundle: {bundling.write(folder, out)}"))
+    command.run(folder, out)
 
 
 # --- Protocols ----------------------------------------------------------------------------------

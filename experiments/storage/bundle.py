@@ -3,6 +3,10 @@
 The input is a result folder or a reproduction. The archive also has a README, the versions of the
 software, and a manifest with checksums.
 
+The archive goes to strangers. So it is made from a *copy* of the files that readers need, without
+notes, node addresses and home folders. The report is written from that copy, and therefore shows
+none of them either.
+
 The archive is deterministic: the same folder and installed packages give the same bytes.
 """
 
@@ -12,24 +16,31 @@ import io
 import json
 import os
 import tarfile
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from contextlib import suppress
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from typing import NamedTuple
 
 import pandas as pd
+import pyarrow as pa
 
 from experiments.errors import InputError
-from experiments.storage import environment, presentations, store
-from experiments.storage.atomic_files import replace_file
+from experiments.storage import bundled_software, presentations, store
+from experiments.storage.atomic_files import is_inside, replace_file
+from experiments.storage.generated_files import Output
 from experiments.storage.journal import JOURNAL_FILE
-from experiments.storage.notes import NOTES_FILE
+from experiments.storage.redaction import Redaction
 from experiments.storage.reproduction_files import COMMANDS, MESSAGES, OPTIONS_FILE, SCORECARD
 from experiments.storage.settled import SETTLED_FILE
 from experiments.storage.store import RUNS_FILE, SUITE_FILE
-from experiments.storage.table_files import read_file
+from experiments.storage.table_files import digest, encode, parse, read_file
+from experiments.suite.revisions import SUITE_DIGEST
 
 MANIFEST = "MANIFEST.sha256"
-_TOP_LEVEL_FILES = ("report.html", SCORECARD, COMMANDS, OPTIONS_FILE)
+_TOP_LEVEL_FILES = (SCORECARD, COMMANDS, OPTIONS_FILE)
+_SIDE_FILES = (presentations.FILE, SETTLED_FILE, "record.json", "advice.json")
+"""The optional files of a result folder that readers need."""
 _ENVIRONMENT_COLUMNS = ("commit", "os", "cpu_model", "cores", "memory_bytes", "backend", "profile")
 
 _README = Path(__file__).with_name("bundle_readme.txt")
@@ -41,115 +52,209 @@ PAPER = "paper"
 _UNFINISHED_SWEEP = "a sweep is running or was killed; repeat"
 """Begins an error message, which goes on with the command to repeat."""
 
+Files = dict[str, bytes]
+"""The content of some files of an archive, by their paths there."""
 
-def write(folder: Path, out: Path | None = None) -> Path:
-    """Pack a result folder or a finished reproduction, and return the path of the archive.
 
-    It is `out`, or by default FOLDER.tar.gz. Raises InputError if a table is damaged, or if a sweep
-    has not ended.
+class Bundle(NamedTuple):
+    """An archive that has been written."""
+
+    path: Path
+    names: list[str]
+    """The sorted paths of its files."""
+    addresses: int
+    """How many node addresses have been replaced."""
+
+
+def write(
+    folder: Path, out: Path | None = None, *, write_report: Callable[[Path], object]
+) -> Bundle:
+    """Pack a result folder or a finished reproduction into `out`, by default FOLDER.tar.gz.
+
+    `write_report` adds the report to a folder. Raises InputError if a table is damaged, if a link
+    leads out of the folder, or if a sweep has not ended.
     """
     folder = Path(os.path.abspath(folder))  # "." has no name.
     is_result_folder = (folder / RUNS_FILE).is_file()
-    files = _result_folder_files(folder) if is_result_folder else _reproduction_files(folder)
+    if is_result_folder:
+        stored = _suite_files(folder, folder, "run") | paper_files(folder)
+    else:
+        stored = _reproduction_files(folder)
     path = out or folder.with_name(f"{folder.name}.tar.gz")
     if not path.name or path.is_dir():
         raise InputError(f"--out {path}: must name a file, such as {path / folder.name}.tar.gz")
+    redaction = Redaction()
+    with TemporaryDirectory() as temporary_folder:
+        copy = Path(temporary_folder, folder.name)
+        _write_copy(_redacted(stored, redaction), folder, copy)
+        write_report(copy)
+        files = {_name(each, copy): each.read_bytes() for each in copy.rglob("*") if each.is_file()}
+        files |= _about_results(copy) if is_result_folder else _about_reproduction(copy)
     replace_file(path, _pack(folder.name, files))
-    return path
+    return Bundle(path, sorted([*files, MANIFEST]), len(redaction.names))
 
 
-# --- Contents -----------------------------------------------------------------------------------
-
-Files = dict[str, bytes]
-"""The content of each file of an archive but the manifest, by its path there."""
+# --- Stored files -------------------------------------------------------------------------------
 
 
-def _result_folder_files(folder: Path) -> Files:
-    """Return the files of a result folder, and the code that repeats its runs."""
+def paper_files(folder: Path) -> Files:
+    """Return a result folder's visible files for a paper. Raise InputError for a link out of it."""
+    _refuse_link_out(folder / PAPER, folder)
+    paths = [path for path in folder.glob(f"{PAPER}/*") if not path.name.startswith(".")]
+    for path in paths:
+        _refuse_link_out(path, folder)
+    return {_name(path, folder): path.read_bytes() for path in paths if path.is_file()}
+
+
+def _reproduction_files(folder: Path) -> Files:
+    """Return the files of a reproduction: its scorecard, and each suite's files."""
+    files = {}
+    for name in _TOP_LEVEL_FILES:
+        if not (folder / name).is_file():
+            remedy = "bundle a result folder, or what `paxoscope reproduce` made"
+            raise InputError(f"{folder}: no {name} here; {remedy}")
+        _refuse_link_out(folder / name, folder)
+        files[name] = (folder / name).read_bytes()
+    if journal := next(folder.glob(f"*/{JOURNAL_FILE}"), None):
+        raise InputError(f"{journal.parent}: {_UNFINISHED_SWEEP} `paxoscope reproduce` first")
+    for path in folder.glob(f"{MESSAGES}/*.parquet"):
+        files[_name(path, folder)] = read_file(path, folder)
+    for path in folder.glob(f"*/{RUNS_FILE}"):
+        files |= _suite_files(path.parent, folder, "reproduce")
+    return files
+
+
+def _suite_files(folder: Path, root: Path, command: str) -> Files:
+    """Return the suite and the tables of a result folder, by their paths below `root`.
+
+    `command` resumes an unfinished sweep.
+    """
+    if (folder / JOURNAL_FILE).exists():
+        raise InputError(f"{folder}: {_UNFINISHED_SWEEP} `paxoscope {command}` first")
+    texts = [folder / name for name in (SUITE_FILE, *_SIDE_FILES)]
+    for path in (folder, *texts):
+        _refuse_link_out(path, root)
+    store.read_runs(folder)  # These raise an error if a file is damaged.
+    store.read_suite(folder)
+    contents = {
+        folder / RUNS_FILE: read_file(folder / RUNS_FILE, folder),
+        **{path: path.read_bytes() for path in texts if path.is_file()},
+        **store.read_measurement_files(folder),
+    }
+    return {_name(path, root): content for path, content in contents.items()}
+
+
+def _refuse_link_out(path: Path, folder: Path) -> None:
+    if not is_inside(path, folder):
+        remedy = "remove the link, or replace it with a copy"
+        raise InputError(f"{path}: is a link that leads out of the folder; {remedy}")
+
+
+def _name(path: Path, folder: Path) -> str:
+    return path.relative_to(folder).as_posix()
+
+
+# --- The copy -----------------------------------------------------------------------------------
+
+
+def _redacted(files: Files, redaction: Redaction) -> Files:
+    """Return the files without addresses and home folders, and with checksums that fit."""
+    # Tables of runs come last, because they hold the digests of the other tables.
+    names = sorted(files, key=lambda name: (Path(name).name == RUNS_FILE, name))
+    for name in names:
+        redaction.learn(_decode(name, files[name]))
+    redacted = dict(files)
+    new_digests: dict[str, str] = {}
+    for name in names:
+        content = _decode(name, files[name])
+        if isinstance(content, str):
+            redacted[name] = _with_suite_digest(redaction.text(content), content).encode()
+        elif content is not None:
+            table = _with_digests(redaction.table(content), new_digests)
+            if table is not content:
+                redacted[name] = encode(table)
+                new_digests[digest(files[name])] = digest(redacted[name])
+    return redacted
+
+
+def _decode(name: str, content: bytes) -> str | pa.Table | None:
+    """Return the table or the text in a file; None for any other file, such as a figure."""
+    if name.endswith(".parquet"):
+        return parse(Path(name), content)
+    if not name.endswith((".pdf", ".svg", ".eps")):  # Their coordinates may look like addresses.
+        with suppress(UnicodeDecodeError):
+            return content.decode()
+    return None
+
+
+def _with_suite_digest(text: str, original: str) -> str:
+    """Return a redacted text. If it is a changed suite, its last line gets the new digest."""
+    suite, prefix, _ = text.rpartition(SUITE_DIGEST)
+    return f"{suite}{prefix}{digest(suite.encode())}\n" if prefix and text != original else text
+
+
+def _with_digests(table: pa.Table, new_digests: Mapping[str, str]) -> pa.Table:
+    """Return a table whose column `checksums`, if it has one, has the new digests for the old."""
+    if "checksums" not in table.column_names or not new_digests:
+        return table
+
+    def renewed(checksums: str) -> str:
+        entries = (entry.partition("=") for entry in checksums.split())
+        return " ".join(f"{name}={new_digests.get(old, old)}" for name, _, old in entries)
+
+    column = table["checksums"]
+    cells = pa.array([each and renewed(each) for each in column.to_pylist()], column.type)
+    return table.set_column(table.column_names.index("checksums"), "checksums", cells)
+
+
+def _write_copy(files: Files, folder: Path, copy: Path) -> None:
+    """Write the redacted files of a folder. Unedited files for a paper remain replaceable."""
+    paper = Output(PAPER, folder / PAPER)
+    generated = {}
+    for name, content in files.items():
+        path = copy / name
+        if path.parent == copy / PAPER and paper.is_unedited(path.name):
+            generated[path.name] = content
+        else:
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_bytes(content)
+    if generated:
+        Output(PAPER, copy / PAPER).write(generated)
+
+
+# --- Added files --------------------------------------------------------------------------------
+
+
+def _about_results(folder: Path) -> Files:
+    """Return the files that describe a result folder, and the code that repeats its runs."""
     runs = store.read_runs(folder)
     backends = " and ".join(sorted(runs["backend"].unique()))
     readme = _RESULTS_README.read_text("utf-8").format(
         name=folder.name, suite=runs["suite"].iloc[0], runs=len(runs), backends=backends
     )
-    documents = [folder / "report.html", folder / NOTES_FILE, *folder.glob(f"{PAPER}/*")]
     return {
-        **_suite_files(folder, "run"),
-        **{_relative_name(path, folder): path.read_bytes() for path in documents if path.is_file()},
-        **_source_files(),
+        **{f"source/{name}": content for name, content in bundled_software.source_files().items()},
         **_metadata_files(readme, _recorded_environment(runs)),
         _REPEAT_SCRIPT.name: _REPEAT_SCRIPT.read_bytes(),
     }
 
 
-def _reproduction_files(folder: Path) -> Files:
-    """Return the files of a reproduction: each suite's files, and the overall report."""
-    for name in _TOP_LEVEL_FILES:
-        if not (folder / name).is_file():
-            remedy = "bundle a result folder, or what `paxoscope reproduce` made"
-            raise InputError(f"{folder}: no {name} here; {remedy}")
-    if journal := next(folder.glob(f"*/{JOURNAL_FILE}"), None):
-        raise InputError(f"{journal.parent}: {_UNFINISHED_SWEEP} `paxoscope reproduce` first")
-    suites = {
-        path.parent.name: store.read_runs(path.parent) for path in folder.glob(f"*/{RUNS_FILE}")
-    }
-    files = {name: (folder / name).read_bytes() for name in _TOP_LEVEL_FILES}
-    for path in folder.glob(f"{MESSAGES}/*.parquet"):
-        files[_relative_name(path, folder)] = read_file(path, folder)
-    for suite in suites:
-        in_suite = _suite_files(folder / suite, "reproduce")
-        files |= {f"{suite}/{name}": content for name, content in in_suite.items()}
+def _about_reproduction(folder: Path) -> Files:
+    """Return the files that describe a reproduction."""
+    paths = folder.glob(f"*/{RUNS_FILE}")
+    suites = {path.parent.name: store.read_runs(path.parent) for path in paths}
     versions = {name: _recorded_environment(runs) for name, runs in suites.items()}
-    return {**files, **_metadata_files(_reproduction_readme(folder, suites), versions)}
-
-
-def _suite_files(folder: Path, command: str) -> Files:
-    """Return the suite and the tables of a result folder. `command` resumes an unfinished sweep."""
-    if (folder / JOURNAL_FILE).exists():
-        raise InputError(f"{folder}: {_UNFINISHED_SWEEP} `paxoscope {command}` first")
-    store.read_suite(folder)  # Raises an error if it is damaged.
-    tables = store.read_measurement_files(folder)
-    presentations.load(folder)  # Raises an error if they are damaged.
-    side_files = folder / presentations.FILE, folder / SETTLED_FILE
-    return {
-        SUITE_FILE: (folder / SUITE_FILE).read_bytes(),
-        RUNS_FILE: read_file(folder / RUNS_FILE, folder),
-        **{path.name: path.read_bytes() for path in side_files if path.is_file()},
-        **{_relative_name(path, folder): content for path, content in tables.items()},
-    }
-
-
-def _source_files() -> Files:
-    """Return the source code of Paxoscope, and in source/requirements.txt the packages it needs."""
-    with TemporaryDirectory() as copy:
-        environment.copy_code(Path(copy))
-        files = {
-            _relative_name(path, Path(copy)): path
-            for path in Path(copy).rglob("*")
-            if path.is_file()
-        }
-        code = {f"source/{name}": path.read_bytes() for name, path in files.items()}
-    requirements = "".join(f"{package}\n" for package in environment.requirements())
-    return {**code, "source/requirements.txt": requirements.encode()}
+    return _metadata_files(_reproduction_readme(folder, suites), versions)
 
 
 def _metadata_files(readme: str, versions: Mapping[str, object]) -> Files:
-    """Return the files that describe an archive and the software that made it.
-
-    This requirements.txt has the exact version of every installed package. The script that repeats
-    the runs installs only the packages in source/requirements.txt, at these versions.
-    """
-    packages = [
-        f"{name}=={version}\n" for name, version in environment.installed_versions().items()
-    ]
+    """Return the files that describe an archive and the software that made it."""
+    needed = bundled_software.needed_versions()
     return {
         "README.txt": readme.encode(),
-        "requirements.txt": "".join(sorted(packages)).encode(),
+        "requirements.txt": "".join(f"{name}=={needed[name]}\n" for name in needed).encode(),
         "versions.json": f"{json.dumps(versions, indent=1, sort_keys=True)}\n".encode(),
     }
-
-
-def _relative_name(path: Path, folder: Path) -> str:
-    return path.relative_to(folder).as_posix()
 
 
 def _recorded_environment(runs: pd.DataFrame) -> dict[str, list[str | float]]:

@@ -4,8 +4,8 @@ set -e
 cd "$(dirname "$0")"
 python3 -m venv .venv
 .venv/bin/pip install --quiet -c requirements.txt -r source/requirements.txt
-export PYTHONPATH="$PWD/source"
+export PYTHONPATH="$PWD/source" PYTHONSAFEPATH=1
 .venv/bin/python -m paxoscope run suite.toml --out again
-cp -R paper again # The new figures get the width of these.
-.venv/bin/python -m paxoscope paper again
+width=$(sed -n 's/^% Made for columns of \([0-9.]*cm\).*/\1/p' paper/results.tex)
+.venv/bin/python -m paxoscope paper again --width "${width:-8.4cm}"
 .venv/bin/python -m paxoscope compare . again
