@@ -28,7 +28,6 @@ from experiments.analysis.sweep_pair import SweepPair
 from experiments.analysis.warnings.result_checks import group_by_rule
 from experiments.errors import InputError
 from experiments.runner.outcome import print_outcome
-from experiments.runner.suite_run import FinishedSuite
 from experiments.schema.points import POINT, varying_settings
 from experiments.schema.validity import has_failed, is_unsafe
 from experiments.terminal import Terminal, visible
@@ -73,7 +72,6 @@ class Results:
         Runs are missing if the sweep is running or was interrupted, or if your protocol file was
         edited during it.
         """
-        self._finished: FinishedSuite | None = None
         self._without_baseline: Results | None = None
 
     def __bool__(self) -> bool:
@@ -262,7 +260,7 @@ class Results:
         """Return what `paxoscope run` prints at its end, and where the results are."""
         screen = StringIO()
         console = Terminal(file=screen, force_terminal=False, force_jupyter=False)
-        print_outcome(console, self._sweep, self._finished)
+        print_outcome(console, self._sweep)
         total = f"{counted_values([len(self.runs)], 'run')} in {self.folder}"
         if len(self.failures):
             total += f"; {len(self.failures):,} failed"

@@ -14,7 +14,6 @@ from experiments.runner.rerun import warn_of_other_hardware
 from experiments.runner.suite_run import run_suite
 from experiments.signals import signals_as_exceptions
 from experiments.storage import store
-from experiments.storage.completeness import is_finished
 from experiments.suite.overrides import Setting, from_python, remarks_on_python
 from experiments.suite.parsing import suite_of_settings
 from experiments.suite.unused import unused_arguments
@@ -35,7 +34,8 @@ def run(
     """Run a suite, and return its results.
 
     Runs already in the result folder are not repeated, so the same call resumes an interrupted
-    sweep. Progress and notes, such as on an ignored argument, are printed to standard error.
+    sweep. A folder of another release is renamed, unless it has finished this very suite.
+    Progress and notes, such as on an ignored argument, are printed to standard error.
 
     Args:
         suite: The name of a built-in suite, such as `"demo"`, or the path of a TOML file.
@@ -93,9 +93,7 @@ def run(
         ]
         warn_of_other_hardware(console, sweep, words, address)
         ended = run_suite(sweep, console, address=address, parallel=parallel, command=call)
-    results = Results(ended.folder, ended.runs, is_complete=ended.is_complete)
-    results._finished = ended
-    return results
+    return Results(ended.folder, ended.runs, is_complete=ended.is_complete)
 
 
 def load(folder: str | PathLike[str]) -> Results:
@@ -116,7 +114,7 @@ def load(folder: str | PathLike[str]) -> Results:
         >>> results.points.to_csv("points.csv", index=False)
     """
     path = store.result_folder(expand_home(folder))
-    is_complete = is_finished(path)  # First, because the sweep may finish meanwhile.
+    is_complete = store.is_finished(path)  # First, because the sweep may finish meanwhile.
     return Results(path, store.read_runs(path), is_complete=is_complete)
 
 
@@ -141,7 +139,8 @@ def compare(
 
     Returns:
         A `Comparison`. It is falsy if a point is worse in `b`, or has valid runs in `a` but
-        only failed runs in `b`. It is also falsy if either sweep is unfinished.
+        only failed runs in `b`. It is also falsy if either sweep is unfinished, or if the two
+        share no request rate at which to compare latency.
 
     Raises:
         InputError: The two have no point in common, or a folder cannot be read.

@@ -49,7 +49,7 @@ NAMED = {
     "trace": {"protocol": "pigpaxos", "service": "kv", "kv_trace": "/their/trace.csv"},
 }
 """The settings that name a file, by the name of the result folder that has them."""
-FOLDERS = [*NAMED, "advice"]
+FOLDERS = [*NAMED, "precision", "advice"]
 
 
 @pytest.fixture(scope="module")
@@ -60,6 +60,9 @@ def original(tmp_path_factory: pytest.TempPathFactory) -> Path:
         runs = at_peak(runs_of(("jpaxos",), clients=(10, 100), repeats=1))
         suite = Suite(name="synthetic", base={**settings}, axes={"clients": [10, 100]})
         write_results(root / name, runs.assign(**settings), suite, counters=counters_of(runs))
+    precise = replace(suite, precision=5, base={"protocol": "their_protocol"})
+    simulated = runs.assign(protocol="their_protocol", backend="simulation", precision=5.0)
+    write_results(root / "precision", simulated, precise, counters=counters_of(runs))
     shutil.copytree(root / "service", root / "advice")
     advice = Advice.computed(Question())
     question = replace(advice.question, settings={"service": "their_service"})

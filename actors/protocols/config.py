@@ -231,8 +231,8 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
 
     @property
     def is_modelled(self) -> bool:
-        """Whether the host has any limit."""
-        return bool(self.network_delay_ms) or self.has_costs
+        """Whether the host has any of the `MODELLED_LIMITS`."""
+        return any(_modelled_limits(self))
 
     @property
     def has_costs(self) -> bool:
@@ -288,7 +288,12 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
 
 OVERHEADS = settings_with(Trait.OVERHEAD, HostLimits)
 CPU_COSTS = settings_with(Trait.CPU_COST, HostLimits)
+MODELLED_LIMITS = (
+    *CPU_COSTS, "egress_mbit_s", "ingress_mbit_s", "network_delay_ms", "disk_sync_ms", "disk_mb_s",
+)  # fmt: skip
+"""A host is modelled if any of these settings is not 0. Otherwise, on Ray, it is real."""
 _overheads, _cpu_costs = attrgetter(*OVERHEADS), attrgetter(*CPU_COSTS)
+_modelled_limits = attrgetter(*MODELLED_LIMITS)
 
 
 class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):

@@ -25,8 +25,7 @@ from experiments.errors import InputError
 from experiments.jobs import job_file
 from experiments.runner.preparation import PreparedSweep
 from experiments.storage import RUNS_FILE, SUITE_FILE
-from experiments.storage.completeness import UNFINISHED_FILE
-from experiments.storage.progress_file import STALE_AFTER_S, Progress, forget_jobs, mark_unfinished
+from experiments.storage.progress_file import STALE_AFTER_S, Progress, forget_jobs
 from experiments.storage.reproduction_files import OPTIONS_FILE
 from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite, load_suite
@@ -152,9 +151,11 @@ def unfinished_folders(results: ResultIndex, running: Sequence[RunningCommand]) 
 
     `running` is the result of `running_commands`.
     """
-    # A command of an earlier release leaves only its progress file, and only if it is killed.
-    folders = [folder for folder, sweep in results.watcher.sweeps().items() if sweep.was_killed]
-    folders += results.stamps(UNFINISHED_FILE).keys()
+    folders = results.unfinished_commands()
+    folders += (
+        name for name, jobs in results.jobs_by_folder().items() if jobs.last in jobs.incomplete
+    )
+    folders += [folder for folder, sweep in results.watcher.sweeps().items() if sweep.was_killed]
     return sorted(set(folders) - {command.folder for command in running})
 
 
@@ -267,9 +268,9 @@ def start_suite(
 
 def _store_suite(path: Path, suite: Suite, *, is_job: bool) -> None:
     try:
-        with ResultsWriter(path, suite):
+        with ResultsWriter(path, suite) as results:
             # If the task is stopped before its first run, it can be resumed in the same place.
-            mark_unfinished(path)
+            results.decide(unfinished="run")
             if is_job:
                 job_file.mark_for_cluster(path)
             else:

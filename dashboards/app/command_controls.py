@@ -6,12 +6,13 @@ The buttons need no callbacks: `activity.js` handles clicks on `data-start` and 
 
 import shlex
 from collections.abc import Iterator, Sequence
+from itertools import chain, filterfalse
 from typing import Any
 
 import dash_mantine_components as dmc
 from dash import dcc
 
-from dashboards.app import activity, tasks
+from dashboards.app import activity, form_links, tasks
 from dashboards.app.activity import RunningCommand
 from dashboards.app.result_index import ResultIndex
 from experiments.errors import InputError
@@ -78,7 +79,8 @@ def preliminary(results: ResultIndex, *names: str) -> list[Any]:
         if writes_shown_folder(command.folder):
             text = f"{command.title} is running. This page fills in as its runs finish."
             return [_preliminary_note(text)]
-    for folder in activity.unfinished_folders(results, running):
+    stopped = activity.unfinished_folders(results, running)
+    for folder in chain(stopped, filterfalse(results.is_finished, names)):
         if writes_shown_folder(folder):
             return [_stopped_note(results, running, folder), *_fetch_notes(results, folder)]
     return []
@@ -86,6 +88,11 @@ def preliminary(results: ResultIndex, *names: str) -> list[Any]:
 
 def _stopped_note(results: ResultIndex, running: Sequence[RunningCommand], folder: str) -> Any:
     text = f"{results.label(folder)} was stopped early, so runs are missing."
+    if not results.is_of_installed_code(folder):
+        text += " Other code began it, so it can only be measured anew."
+        return _preliminary_note(
+            text, *form_links.change_button(results, folder, size="compact-sm")
+        )
     if buttons := start_button(results, running, folder, "Resume", size="compact-sm"):
         return _preliminary_note(text, *buttons)
     return _preliminary_note(f"{text} To resume it, repeat its command.")

@@ -105,24 +105,40 @@ def connect(app: Dash, results: ResultIndex) -> None:
     app.server.extensions[_RESULTS] = results
 
 
-def change_button(results: ResultIndex, folder: str, change: Change | None = None) -> list[Any]:
+def change_button(
+    results: ResultIndex, folder: str, change: Change | None = None, **props: Any
+) -> list[Any]:
     """Return a list with the button "Edit and rerun", if a folder's sweep can be changed."""
     if not _can_change(results, folder):
         return []
     # The keyboard stops only at the link.
-    button = dmc.Button("Edit and rerun", tabIndex=-1)
-    return [prefix.link(button, _query(folder, change or {}).address)]
+    button = dmc.Button("Edit and rerun", tabIndex=-1, **props)
+    return [prefix.link(button, _query(results, folder, change or {}).address)]
 
 
 def change_address(results: ResultIndex, folder: str, change: Change) -> str:
     """Return the address of the form with a change of a folder's sweep, or "" if there is none."""
-    return prefix.address(_query(folder, change).address) if _can_change(results, folder) else ""
+    return (
+        prefix.address(_query(results, folder, change).address)
+        if _can_change(results, folder)
+        else ""
+    )
 
 
-def add_points_path(folder: str) -> str:
-    """Return the path of the form that continues a folder, or "" if the form cannot name it."""
-    query = FormQuery(folder=folder, entries={NAME: folder})
-    return query.address if destination.is_plain_name(folder) else ""
+def add_points_path(results: ResultIndex, folder: str) -> str:
+    """Return the path of the form that continues a folder, or "" if the form cannot name it.
+
+    A folder of other code gets no further runs, so its path is that of "Edit and rerun".
+    """
+    if not destination.is_plain_name(folder):
+        return ""
+    return FormQuery(folder=folder, entries=_same_folder(results, folder)).address
+
+
+def _same_folder(results: ResultIndex, folder: str) -> dict[str, Entry]:
+    """Return the entry that makes the form continue a folder, if it can be continued."""
+    is_continued = destination.is_plain_name(folder) and results.is_of_installed_code(folder)
+    return {NAME: folder} if is_continued else {}
 
 
 def curve_path(results: ResultIndex, folder: str, run: Mapping[str, object]) -> str:
@@ -157,12 +173,11 @@ def curve_path(results: ResultIndex, folder: str, run: Mapping[str, object]) -> 
 
 
 def _can_change(results: ResultIndex, folder: str) -> bool:
-    """Return whether the sweep of a folder has finished, and the form can be opened with it."""
+    """Return whether a folder's sweep has ended for good, and the form can be opened with it."""
     running = activity.running_commands(results)
-    incomplete = [
-        *(each.folder for each in running),
-        *activity.unfinished_folders(results, running),
-    ]
+    incomplete = [each.folder for each in running]
+    if results.is_of_installed_code(folder):  # Otherwise it cannot be resumed.
+        incomplete += activity.unfinished_folders(results, running)
     is_complete = not any(activity.is_within(folder, other) for other in incomplete)
     return is_complete and _origin(results, folder) is not None
 
@@ -181,7 +196,7 @@ def advice_links(summary: RuleSummary, warnings: pd.DataFrame) -> list[Any]:
         if _origin(results, folder) is None:
             continue
         of_folder = f" ({folder})" if len(folders) > 1 else ""
-        address = _query(folder, summary.fix.change).address
+        address = _query(results, folder, summary.fix.change).address
         links.append(prefix.link(f"Rerun with this fix{of_folder}", address, className="link"))
     return [dmc.Group(links, gap="2px 20px")] if links else []
 
@@ -196,11 +211,10 @@ def _origin(results: ResultIndex, folder: str) -> Origin | None:
         return None
 
 
-def _query(folder: str, change: Change) -> FormQuery:
-    """Return the query for a change. Repeats go into the same folder, if it can be named."""
-    stays_in_folder = change.keys() == {"repeats"} and destination.is_plain_name(folder)
+def _query(results: ResultIndex, folder: str, change: Change) -> FormQuery:
+    """Return the query for a change. Repeats go into the same folder, if it can be continued."""
     return FormQuery(
         folder=folder,
         changes={key: str(value) for key, value in change.items()},
-        entries={NAME: folder} if stays_in_folder else {},
+        entries=_same_folder(results, folder) if change.keys() == {"repeats"} else {},
     )

@@ -2,14 +2,14 @@
 
 Pages read runs, points and reproductions through one `ResultIndex`, by *name*: the path of a folder
 relative to the root. Names come from links, so those that lead out of the root are refused. A
-`_CachedFolder` keeps the tables of a folder until its table of runs changes.
+`_CachedFolder` keeps the tables of a folder until its runs or its record change.
 """
 
 import os
 import posixpath
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
-from functools import cached_property
+from functools import cached_property, lru_cache
 from hashlib import blake2b
 from pathlib import Path, PurePosixPath
 from threading import Lock
@@ -33,13 +33,21 @@ from experiments.analysis.warnings.rules import MIXED_FRAMES
 from experiments.jobs.cluster_state import ClusterState
 from experiments.jobs.job_file import FolderJobs, read_jobs
 from experiments.schema import POINT, suite_order
-from experiments.storage import RUNS_FILE, ResultsError, progress_file, read_notes, read_runs
+from experiments.storage import (
+    RUNS_FILE,
+    UNFINISHED_FILE,
+    ResultsError,
+    linked_settings,
+    progress_file,
+    read_notes,
+    read_runs,
+)
 from experiments.storage.atomic_files import link_out
-from experiments.storage.completeness import PROGRESS_FILE
-from experiments.storage.progress_file import JOB_FILE, Progress
+from experiments.storage.progress_file import JOB_FILE, PROGRESS_FILE, Progress
+from experiments.storage.record import RECORD_FILE, Code
 from experiments.storage.reproduction_files import SCORECARD
+from experiments.storage.store import REPRODUCTION_MARK, is_finished, stored_record, sweeps_in
 from experiments.suite import FIGURES
-from experiments.suite.revisions import NEW_SETTINGS, former_values
 
 if TYPE_CHECKING:  # It imports Ray, which only a dashboard with a cluster needs.
     from dashboards.app.cluster.connection import ClusterConnection
@@ -59,7 +67,7 @@ Stamp = tuple[int, int]
 class _CachedFolder:
     """The runs of a folder, and tables that are computed from them on first use."""
 
-    def __init__(self, name: str, folder: Path, stamp: Stamp) -> None:
+    def __init__(self, name: str, folder: Path, stamp: Hashable) -> None:
         self.stamp = stamp
         runs = read_runs(folder)
         self.runs = runs.assign(point=_point_ids(name, runs), folder=name)
@@ -281,6 +289,31 @@ class ResultIndex:
         """Return the names of the folders whose sweep is running or was killed."""
         return list(filter(_is_valid_unicode, self._folders_with(PROGRESS_FILE)))
 
+    def unfinished_commands(self) -> list[str]:
+        """Return the sweeps and reproductions with an unfinished record, or a mark of 1.2."""
+        reproductions = self.stamps(REPRODUCTION_MARK)
+        folders = [name for name in self.stamps(UNFINISHED_FILE) if self._lacks_record(name)]
+        for name, stamp in self.stamps(RECORD_FILE).items():
+            if _has_unfinished_record(self.root / name, stamp):
+                parent = posixpath.dirname(name) or "."
+                folders.append(parent if parent in reproductions else name)
+        return folders
+
+    def _lacks_record(self, name: str) -> bool:
+        sweeps = sweeps_in(self.root / name) or [self.root / name]
+        return not all(map(stored_record, sweeps))
+
+    def is_finished(self, name: str) -> bool:
+        """Return False if a readable folder lacks runs, even if it has neither record nor mark."""
+        if self.problem(name):
+            return True
+        return self.cached("is finished", [name], lambda: is_finished(self.root / name))
+
+    def is_of_installed_code(self, name: str) -> bool:
+        """Return whether the installed code may add runs to a sweep's or reproduction's folder."""
+        records = map(stored_record, sweeps_in(self.root / name))
+        return all(record and record.code == _installed_code() for record in records)
+
     def progress(self, name: str) -> Progress | None:
         """Return the progress of the sweep in a folder, or None if there is none."""
         return progress_file.load(self.root / name) if self._is_searchable(name) else None
@@ -361,19 +394,42 @@ class ResultIndex:
         return read_in_request[name]
 
     def _read_latest(self, name: str) -> _CachedFolder:
-        """Return a folder from the cache, or read it anew if its table of runs has changed."""
+        """Return a folder from the cache, or read it anew if its runs or record have changed."""
         folder = self.path(name)
         try:
             status = (folder / RUNS_FILE).stat()
         except OSError as error:
             raise ResultsError(f"{folder}: cannot be read: {error.strerror}") from error
-        stamp = status.st_mtime_ns, status.st_size
+        # A command may change which runs count without adding one.
+        stamp = status.st_mtime_ns, status.st_size, _written_at_ns(folder / RECORD_FILE)
         with self._lock:
             cached = self._cached_folders.get(name)
             if cached is None or cached.stamp != stamp:
                 cached = _CachedFolder(name, folder, stamp)
                 self._cached_folders[name] = cached
         return cached
+
+
+def _installed_code() -> Code:
+    """Return `Code.installed`, cached per HTTP request."""
+    if not has_request_context():
+        return Code.installed()
+    if "code" not in g:
+        g.code = Code.installed()
+    return cast(Code, g.code)
+
+
+@lru_cache(maxsize=16_384)  # Pages ask every second.
+def _has_unfinished_record(folder: Path, _stamp: Stamp) -> bool:
+    record = stored_record(folder)
+    return bool(record and record.unfinished)
+
+
+def _written_at_ns(path: Path) -> int:
+    """Return when a file was written, or 0 if it is missing."""
+    with suppress(OSError):
+        return path.stat().st_mtime_ns
+    return 0
 
 
 def _figure_rank(name: str) -> int:
@@ -407,17 +463,9 @@ def _point_ids(folder: str, table: pd.DataFrame) -> list[str]:
     """Return the id of the point of each row in a table of runs or points.
 
     The id is a hash of the folder's name and the point's settings. Links contain it, so it must not
-    depend on the machine or the release. Therefore a setting that was added after the first release
-    enters the hash only if it differs from the value that older runs implicitly had.
+    depend on the machine or the release.
     """
-    old_keys = [key for key in POINT if key not in NEW_SETTINGS]
-    keys = [*old_keys, *NEW_SETTINGS]
-    ids = []
-    for row in rows_of(table, keys):
-        settings = dict(zip(keys, row, strict=True))
-        former = former_values(settings)
-        old_values = tuple(settings[key] for key in old_keys)
-        changed = [(key, settings[key]) for key in NEW_SETTINGS if settings[key] != former[key]]
-        identity = repr((folder, old_values, *changed))
-        ids.append(blake2b(identity.encode(), digest_size=8).hexdigest())
-    return ids
+    keys = [*POINT, "run_length", "planned"]
+    points = (dict(zip(keys, row, strict=True)) for row in rows_of(table, keys))
+    identities = (repr((folder, *linked_settings(point))) for point in points)
+    return [blake2b(identity.encode(), digest_size=8).hexdigest() for identity in identities]

@@ -23,6 +23,7 @@ from experiments.analysis.sweep import suite_description
 from experiments.errors import InputError
 from experiments.extras.advice.answer import stored_advice
 from experiments.storage import RUNS_FILE, SUITE_FILE, read_notes, read_runs
+from experiments.storage.store import is_finished
 from experiments.text import save_summary, stamp_of, summarize
 from experiments.text.likeness import likeness
 from experiments.text.summary import Summary, load_summary
@@ -96,6 +97,7 @@ class SweepList:
         try:
             # This bypasses the index, which would keep every folder's tables in memory.
             summary = summarize(Sweep(read_runs(self._results.path(name)), folder), stamp)
+            summary = replace(summary, is_finished=is_finished(folder))
             if advice := stored_advice(folder):
                 summary = replace(summary, answer=advice.sentence)
         except Exception as error:  # One bad folder must not hide the others.
@@ -141,6 +143,7 @@ class SweepList:
         notes = read_notes(folder)
         default_title = summary.title or printable(folder.absolute().name)
         distance, about_match = likeness(like, summary.outline)
+        can_add = summary.runs and not is_running
         return ListedSweep(
             name=printable(name),
             title=notes.title or default_title,
@@ -159,7 +162,7 @@ class SweepList:
             # Summarizing a running sweep after every run would disturb its measurements.
             is_pending=not (found or is_running) and os.path.lexists(folder / RUNS_FILE),
             is_running=is_running,
-            add_points=form_links.add_points_path(name) if summary.runs and not is_running else "",
+            add_points=form_links.add_points_path(self._results, name) if can_add else "",
             distance=distance,
             likeness=about_match,
         )
@@ -169,7 +172,7 @@ class SweepList:
             (is_running, "running", "plain"),
             (summary in self._unreadable, "unreadable", "error"),
             (summary.unsafe, f"{summary.unsafe:,} unsafe", "error"),
-            (is_stopped, "stopped", "warning"),
+            (is_stopped or not summary.is_finished, "stopped", "warning"),
             (summary.failed, f"{summary.failed:,} failed", "error"),
             (summary.runs, "finished", "good"),
         ]

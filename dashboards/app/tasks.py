@@ -25,9 +25,9 @@ from experiments.jobs.cluster_state import ClusterState
 from experiments.jobs.job_file import read_jobs
 from experiments.reproduction.real_hosts.stored import HARDWARE_KEY
 from experiments.runner.progress.suite_estimate import expected_total_s
-from experiments.storage import SUITE_FILE, ResultsError, progress_file, read_suite
-from experiments.storage.completeness import is_finished
+from experiments.storage import SUITE_FILE, ResultsError, read_suite
 from experiments.storage.reproduction_files import OPTIONS_FILE, known_options
+from experiments.storage.store import is_finished, other_code, unfinished_command
 from experiments.suite import Suite, built_in_suites, evaluations, load_suite
 
 DEMO = "intro"
@@ -81,9 +81,9 @@ def task_of_folder(name: object, root: Path, cluster: ClusterState | None = None
     if name in all_tasks() and not (is_job or _has_other_suite(root / name)):
         return task_named(name, cluster)
     origin = origins.stored(root / name, name)
-    if progress_file.has_unfinished_tuning(
-        root / name
-    ):  # `run` would sweep the whole search space.
+    if code := other_code(root / name):
+        raise InputError(f"{name}: holds runs of {code.name}; choose Edit and rerun")
+    if unfinished_command(root / name) == "tune":  # `run` would sweep the whole search space.
         raise InputError(f"{name}: holds a search; repeat `paxoscope tune` in a terminal")
     entries = origin.entries | {NAME: name}
     checked, _ = ready_to_start(review(origin, entries, root, RESERVED, cluster, is_job=is_job))
@@ -149,7 +149,7 @@ def _has_built_in_suite(folder: Path) -> bool:
     except (ResultsError, msgspec.ValidationError):
         return False
     built_in = load_suite(folder.name)
-    return replace(stored, description=built_in.description) == built_in
+    return replace(stored, description=built_in.description, survey=None) == built_in
 
 
 def _has_other_suite(folder: Path) -> bool:

@@ -38,7 +38,7 @@ from experiments.analysis import (
     actor_usage_by_run,
     capacities_by_host,
     cores_by_kind,
-    has_real_hosts,
+    has_own_resources,
     lead_shares_by_run,
     limits_of,
     medians,
@@ -177,7 +177,7 @@ def _in_percent(
     capacities = used[host].join(pd.concat(by_run), on=host)
     # Modelled usage includes work that has only begun, so it can slightly exceed the capacity.
     totals = used.groupby(host)[list(resources)].transform("sum")
-    real_ids = [run["run_id"] for run in runs_in(runs) if has_real_hosts(run)]
+    real_ids = [run["run_id"] for run in runs_in(runs) if has_own_resources(run)]
     totals[used["run_id"].isin(real_ids)] = 0.0  # A real excess is an error, and must show.
     shares = {key: 100 * used[key] / capacities[key].clip(lower=totals[key]) for key in resources}
     return used.assign(**shares)

@@ -82,7 +82,7 @@ if TYPE_CHECKING:
     from experiments.analysis.warnings.result_checks import group_by_rule
     from experiments.metrics.bottlenecks.host_resources import (
         RESOURCE_OF_USAGE,
-        has_real_hosts,
+        has_own_resources,
         limits_of,
         own_capacities,
     )

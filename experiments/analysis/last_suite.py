@@ -15,7 +15,6 @@ import msgspec
 import pandas as pd
 import tomli_w
 
-from experiments.schema.suite_membership import is_of_stored_suite
 from experiments.storage import store
 from experiments.storage.table_files import ResultsError
 from experiments.suite.definition import Survey
@@ -38,11 +37,6 @@ def last_suite(folder: Path | None, runs: pd.DataFrame | None = None) -> dict[st
     with suppress(ResultsError):  # The runs can be read without their suite.
         return store.read_suite(folder) if folder else {}
     return {}
-
-
-def is_of_last_suite(runs: pd.DataFrame, folder: Path) -> "pd.Series[bool]":
-    """Return, for each run, whether it has settings of the `last_suite`. Without one, all have."""
-    return is_of_stored_suite(runs, last_suite(folder, runs))
 
 
 def last_survey(folder: Path | None, runs: pd.DataFrame | None = None) -> Survey | None:

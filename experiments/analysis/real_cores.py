@@ -4,7 +4,7 @@ from enum import Enum, auto
 
 import pandas as pd
 
-from experiments.metrics.bottlenecks.host_resources import OF_THE_MODEL
+from experiments.schema.real_hosts import on_real_hosts
 
 
 class CoreKind(Enum):
@@ -31,7 +31,7 @@ def cores_by_kind(runs: pd.DataFrame) -> dict[CoreKind, "pd.Series[float]"]:
     """Return the cores of the runs of each kind that occurs: per host, or in all if `SHARED`."""
     is_soft = has_soft_quota(runs)
     soft_cores = runs.loc[is_soft, "soft_quota_cores"]
-    runs = runs[runs["host_cores"].notna() & ~runs[list(OF_THE_MODEL)].any(axis=1) & ~is_soft]
+    runs = runs[runs["host_cores"].notna() & on_real_hosts(runs) & ~is_soft]
     cores = runs["host_cores"]
     is_pinned = runs["cores_per_host"].between(1, cores)
     has_own_quota = runs["throttled_share"].notna() & (runs["own_node"] > 0)

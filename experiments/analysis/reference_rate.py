@@ -4,11 +4,9 @@ from collections import Counter
 
 import pandas as pd
 
-from experiments.schema.measures import THROUGHPUT
-from experiments.schema.peak_roles import AT, RATE, as_asked, at_rates, design_numbers, has_rates
+from experiments.schema.peak_roles import RATE, as_asked, at_rates, design_numbers, has_rates
 from experiments.schema.points import POINT, varying
 from experiments.schema.suite_order import baseline_name, named_by_suite
-from experiments.storage.half_peak_rate import half_peak_rate_rps
 
 
 def reference_order(table: pd.DataFrame) -> list[float]:
@@ -17,21 +15,17 @@ def reference_order(table: pd.DataFrame) -> list[float]:
     That is the first rate that the suite gives, or else the one that its folder has stored. A
     design that lacks it falls back to the next rate, so those that most designs share come next.
 
-    A sweep with a baseline needs a rate that both have, so there sharing comes first. It also does
-    in the folders of releases up to 1.1, which store no rate, but have the `half_peak_rate_rps`.
+    A sweep with a baseline needs a rate that both have, so there sharing comes first.
     """
     if not has_rates(table):
         return []
     designs = as_asked(at_rates(table))
     counts = Counter(designs.drop_duplicates(varying(designs, POINT))["arrival_rate_rps"].tolist())
     named = named_by_suite(table)
-    peaks_rps = [rps for rps in table.loc[table["peak_role"] == AT, THROUGHPUT] if rps > 0]
-    expected_rps = named.stored_rate_rps
-    if peaks_rps and not named.prices_at_light_load:
-        expected_rps = half_peak_rate_rps(peaks_rps, named.preferred_rate_rps)
     first_rps = named.first_rate_rps or (0.0 if baseline_name(table) else named.stored_rate_rps)
     return sorted(
-        counts, key=lambda rate: (rate != first_rps, -counts[rate], rate != expected_rps, rate)
+        counts,
+        key=lambda rate: (rate != first_rps, -counts[rate], rate != named.stored_rate_rps, rate),
     )
 
 

@@ -106,7 +106,8 @@ class Comparison:
     """The comparison of two result sets, A and B, point by point.
 
     `paxoscope.compare` returns this. It is falsy if a point is worse in B, or is lost, which means
-    that A has valid runs of it and all runs of B failed. It is also falsy if a side is unfinished.
+    that A has valid runs of it and all runs of B failed. It is also falsy if a side is unfinished,
+    or if the sides share no request rate at which to compare latency.
     """
 
     points: pd.DataFrame
@@ -122,6 +123,8 @@ class Comparison:
     """The largest tolerated regression, in percent."""
     unfinished: tuple[str, ...] = ()
     """The sides, "A" or "B", whose sweep is still running or stopped early."""
+    unshared_rate_rps: float = 0.0
+    """A's reference rate, if B has none of A's request rates; otherwise 0."""
 
     @classmethod
     def of(
@@ -138,7 +141,8 @@ class Comparison:
         if reason := why_not_comparable(points, runs_a, runs_b):
             causes = "".join(f"; {side} is unfinished" for side in unfinished)
             raise InputError(f"A and B have no point in common{reason}{causes}")
-        return cls(points, changes(runs_a, runs_b), threshold_percent, tuple(unfinished))
+        rate_rps = unshared_reference_rate_rps(runs_a, runs_b) or 0.0
+        return cls(points, changes(runs_a, runs_b), threshold_percent, tuple(unfinished), rate_rps)
 
     @property
     def regressions(self) -> pd.DataFrame:
@@ -158,10 +162,15 @@ class Comparison:
             f"{side} is unfinished, so the comparison fails. Resume its sweep, or let it finish."
             for side in self.unfinished
         ]
+        if self.unshared_rate_rps:
+            lines.append(
+                "A and B share no request rate, so latency is not compared, and the comparison "
+                f"fails. Rerun B with: --set reference_rate_rps={self.unshared_rate_rps:g}"
+            )
         return "\n".join(lines)
 
     def __bool__(self) -> bool:
-        return self.regressions.empty and not self.unfinished
+        return self.regressions.empty and not (self.unfinished or self.unshared_rate_rps)
 
     def __repr__(self) -> str:
         worse = self.regressions["verdict"] + ": " + self.regressions["point"]

@@ -16,7 +16,7 @@ from experiments.analysis.curves.operating_point import OperatingPoint, with_cho
 from experiments.analysis.estimates.cell import WARNINGS
 from experiments.analysis.estimates.estimate import THROUGHPUT_COLUMNS, is_at_most
 from experiments.analysis.estimates.points import aggregate_repeats
-from experiments.analysis.last_suite import accepted_p99_ms, is_of_last_suite, last_suite
+from experiments.analysis.last_suite import accepted_p99_ms, last_suite
 from experiments.analysis.regions import latency_by_region
 from experiments.analysis.variation import KEYS, PROTOCOL, matching, rows_of
 from experiments.analysis.warnings.result_checks import at_percentile, check_results
@@ -25,9 +25,9 @@ from experiments.errors import InputError
 from experiments.metrics.window_latency import PERCENTILES
 from experiments.schema import suite_order
 from experiments.schema.measures import MEASURES, P99, THROUGHPUT
-from experiments.schema.peak_roles import BEST, as_asked, at_rates, clients_first, has_rates
-from experiments.schema.points import POINT, varying, varying_settings
-from experiments.schema.rows import points_in
+from experiments.schema.peak_roles import BEST, RATE, as_asked, at_rates, clients_first, has_rates
+from experiments.schema.points import CHOSEN, POINT, varying, varying_settings
+from experiments.schema.rows import IN_LAST_SUITE, points_in
 from experiments.schema.validity import is_valid
 from experiments.schema.variants import with_variants
 from experiments.storage.joined_runs import measurements_of
@@ -91,7 +91,7 @@ class Sweep:
             return runs
         if suite_order.baseline_name(runs):  # Each of the two sweeps has chosen its runs already.
             return runs
-        last = runs[is_of_last_suite(runs, self.folder)]
+        last = runs[runs[IN_LAST_SUITE]] if IN_LAST_SUITE in runs else runs
         valid = last[is_valid(last)]
         if valid.empty:
             return runs
@@ -99,6 +99,8 @@ class Sweep:
             last = _measured_like(last, runs)
         elif last[PROTOCOL].nunique() == 1:
             asked, settings = as_asked(runs), [key for key in POINT if key != PROTOCOL]
+            if not suite_order.named_by_suite(runs).gives_rates:  # Each protocol has its own.
+                asked.loc[runs["peak_role"] == RATE, "arrival_rate_rps"] = CHOSEN
             last = runs.loc[matching(asked, asked.loc[last.index], settings).index]
         return last if len(last) < len(runs) else runs
 

@@ -23,11 +23,11 @@ from experiments.schema.points import (
     varying_settings,
     without_plans,
 )
+from experiments.storage import former_leaders
 from experiments.storage.store import CONFIGURATION_COLUMNS
 from experiments.suite import SHOWN_CHOICES
 from experiments.suite.derived import DERIVED
 from experiments.suite.links import DOWNLINK
-from experiments.suite.revisions import former_leaders
 from experiments.suite.run_config import IMPLIED, NAMES, WINDOWS
 
 PROTOCOL = "protocol"

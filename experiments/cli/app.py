@@ -278,7 +278,7 @@ def submit(
     """Run a suite, or the reproduction, as a job on a Ray cluster. Finished runs are skipped."""
     from experiments.jobs import submit as jobs
     from experiments.jobs.submit_reproduction import EVALUATIONS, submit_reproduction
-    from experiments.suite.parsing import load_possible
+    from experiments.runner.preparation import load_to_run
 
     if suite in EVALUATIONS:
         options.refuse(
@@ -297,7 +297,7 @@ def submit(
     reproduction_options = options.given(quick=quick, figure=figure, claim=claim)
     options.refuse(reproduction_options, "is only for `paxoscope submit reproduction`")
     overrides = options.overrides(settings)
-    options.note_unused(load_possible(suite, overrides)[0], overrides, parallel)
+    options.note_unused(load_to_run(suite, overrides)[0], overrides, parallel)
     return jobs.submit(
         suite,
         overrides,
@@ -598,7 +598,7 @@ def compare(
         ),
     ] = 5.0,
 ) -> int:
-    """Compare two result folders. Exit with 1 if B is worse, or either is unfinished."""
+    """Compare two result folders. Exit with 1 if B is worse, or that cannot be ruled out."""
     from experiments.cli import compare as command
 
     return command.run(folder_a, folder_b, threshold)

@@ -28,7 +28,6 @@ from experiments.analysis.warnings.result_checks import (
 from experiments.errors import EXIT_FAILED
 from experiments.schema.measures import MEASURES
 from experiments.storage import store
-from experiments.storage.completeness import is_finished
 from experiments.terminal import Terminal
 from experiments.text.differences import NO_DIFFERENCE, unknown_code_remark
 from experiments.text.headline import pair_answer
@@ -47,9 +46,9 @@ _Point = Mapping[Hashable, Any]
 
 
 def run(folder_a: Path, folder_b: Path, threshold_percent: float) -> int:
-    """Print the comparison of two folders; return 1 if B is worse or either is unfinished."""
+    """Print the comparison of two folders; return 1 if B is worse, or that cannot be ruled out."""
     folders = {"A": store.result_folder(folder_a), "B": store.result_folder(folder_b)}
-    unfinished = [name for name, folder in folders.items() if not is_finished(folder)]
+    unfinished = [name for name, folder in folders.items() if not store.is_finished(folder)]
     a, b = (Sweep(store.read_runs(folder), folder) for folder in folders.values())
     pair = SweepPair.of(a, b)
     runs_a, runs_b = pair.runs_to_judge
@@ -60,7 +59,6 @@ def run(folder_a: Path, folder_b: Path, threshold_percent: float) -> int:
         *_render_changes(compared.changes, unknown_code_remark(runs_a, runs_b)),
         *_render_answer(pair),
         *_render_points(compared.points.to_dict("records")),
-        *_render_unshared_rate(runs_a, runs_b),
         *_render_warnings({"A": runs_a, "B": runs_b}),
         _render_summary(compared),
     ):
@@ -157,13 +155,6 @@ def _format_interval(point: _Point, measure: str) -> str:
     if math.isinf(high):
         return f"from {_change_text(low)}"
     return f"{_change_text(low)} to {_change_text(high)}"
-
-
-def _render_unshared_rate(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> Iterator[RenderableType]:
-    """Yield why no latency was judged, if the sweeps have different reference rates."""
-    if rate_rps := regressions.unshared_reference_rate_rps(runs_a, runs_b):
-        reason = "Latency is not compared, because A and B share no request rate. Rerun B with:"
-        yield Text(f"\n{reason}\n  --set arrival_rate_rps={rate_rps:g}", "yellow")
 
 
 def _render_warnings(sides: Mapping[str, pd.DataFrame]) -> Iterator[RenderableType]:

@@ -9,6 +9,7 @@ from actors.notation.formatting import counted, format_duration, listed
 from experiments.cli.scorecards import print_peaks, print_remark, show_reproduction
 from experiments.errors import EXIT_FAILED
 from experiments.reproduction import measure as measuring
+from experiments.reproduction.folder import Reproduction
 from experiments.reproduction.measure import MeasurementPlan, machine_warnings
 from experiments.reproduction.of_real_hosts import PREFIX, why_not_testable
 from experiments.reproduction.readings import Points
@@ -31,6 +32,10 @@ def measure(
 ) -> int:
     """Measure the paper's results on real hosts, and return the exit code."""
     console = Terminal()
+    if stored := measuring.stored_measurement(
+        figure_ids, claim_ids, out=out, quick=quick, console=console, pin_cores=pin_cores
+    ):
+        return _show(stored, console)
     plan = measuring.plan_measurement(
         figure_ids, claim_ids, out=out, quick=quick, address=address, pin_cores=pin_cores
     )
@@ -47,14 +52,18 @@ def measure(
             arguments.append("--quick")
         console.print_progress("Building the test bed.")
         return measuring.run_on_test_bed(plan, arguments) or (EXIT_FAILED if has_failed else 0)
-    ended = measuring.measure(plan, address, console)
+    return _show(measuring.measure(plan, address, console), console)
+
+
+def _show(ended: Reproduction, console: Terminal) -> int:
+    """Print the results of a measurement, and return the exit code."""
+    measurement = summarise(ended.folder)
     console.print()
-    _print_peaks(summarise(plan.folder).points, console)
-    for warning in machine_warnings(plan.folder):
+    _print_peaks(measurement.points, console)
+    for warning in machine_warnings(ended.folder):
         console.print(Text(f"{warning}\n", "yellow"))
-    console.print(
-        Text(" ".join(describe_hardware(plan.hardware, runs_by_suite(plan.folder))) + "\n")
-    )
+    hardware = describe_hardware(measurement.hardware, runs_by_suite(ended.folder))
+    console.print(Text(" ".join(hardware) + "\n"))
     show_reproduction(ended, console)
     return 0 if ended.has_succeeded else EXIT_FAILED
 

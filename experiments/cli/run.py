@@ -36,16 +36,19 @@ def run(
     options.note_unused(prepared.suite, overrides, parallel)
     warn_of_other_hardware(console, prepared, sys.argv[1:], address)
     if dry_run:
-        print_plan(console, prepared.suite, prepared.folder, address, parallel)
+        if other := prepared.other_program():
+            other.describe(console)
+        if not (other and other.has_answer):
+            print_plan(console, prepared.suite, prepared.folder, address, parallel)
         return 0
     _, introduction = split_description(prepared.suite.description)
     if introduction:
         console.print(Text(f"{introduction}\n"))
     finished = run_suite(prepared, console, address=address, parallel=parallel)
     sweep = None
-    if len(finished.stored):  # The folder may also hold runs with earlier settings.
+    if (finished.folder / store.RUNS_FILE).is_file():
         sweep = Sweep(store.read_runs(finished.folder), finished.folder)
-        print_outcome(console, sweep, finished)
+        print_outcome(console, sweep, finished.runs)
     if report:
         _write_report(finished.folder, sweep)
     return 0 if finished.has_succeeded else EXIT_FAILED

@@ -4,10 +4,8 @@ Each protocol and case of the suite has its own `TuningSearch`, which tries comb
 in turn. This module prints a line per `Trial`, and then a table of the best trials.
 """
 
-import math
 import sys
 from collections.abc import Sequence
-from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
@@ -16,23 +14,24 @@ from rich.table import Column, Table
 
 from actors.notation.formatting import format_value
 from experiments.analysis.estimates.estimate import Estimate
-from experiments.analysis.last_suite import accepted_p99_ms
-from experiments.analysis.variation import LOADS
+from experiments.analysis.sweep import Sweep
 from experiments.cli import options
 from experiments.cli.report import write_report
 from experiments.errors import EXIT_FAILED, InputError
+from experiments.runner.outcome import print_outcome
 from experiments.runner.preparation import prepare_sweep
 from experiments.runner.progress.progress_display import brief
 from experiments.runner.rerun import warn_of_other_hardware
 from experiments.runner.suite_run import Command, print_nothing_to_run
 from experiments.runner.tuning import TuningPlan, TuningSearch, TuningTrial, searches_of
 from experiments.schema.measures import MEASURES
-from experiments.storage.store import ResultsWriter, all_runs, read_suite
-from experiments.storage.table_files import ResultsError
+from experiments.schema.peak_roles import design_numbers
+from experiments.storage.former_defaults import restate
+from experiments.storage.placements import point_numbers
+from experiments.storage.store import ResultsWriter, read_runs
 from experiments.suite import Suite, load_suite
 from experiments.suite.overrides import Overrides
 from experiments.suite.parsing import check_top_level_value
-from experiments.suite.revisions import revision_of
 from experiments.terminal import Terminal, numbers, titled_table
 
 _SHOWN_MEASURES = "throughput_rps", "latency_ms_p99"
@@ -55,51 +54,51 @@ def run(
         if key in overrides:
             options.note(f"--set {key} is ignored, because --p99-ms replaces it")
     console = Terminal()
-    load = overrides.get("load", _load_of(path_or_name, overrides, out))
+    load = overrides.get("load", _load_of(path_or_name, overrides))
     of_tune = {"peak": False, "load": load, "p99_limit_ms": 0}
     sweep = prepare_sweep(path_or_name, out, console, {**overrides, **of_tune})
-    suite, folder = replace(sweep.suite, p99_ms_max=p99_ms), sweep.folder
+    sweep = sweep._replace(suite=replace(sweep.suite, p99_ms_max=p99_ms))
+    suite, folder = sweep.suite, sweep.folder
     options.note_unused(suite, overrides)
     warn_of_other_hardware(console, sweep, sys.argv[1:], address)
     searches = searches_of(suite, trials)
+    if (other := sweep.other_program()) and not _has_tried(folder, suite, searches):
+        other = other._replace(has_answer=False)
+    if not sweep.claim_folder(console, other):
+        stored = Sweep(read_runs(folder), folder)
+        print_outcome(console, stored)
+        write_report(folder)
+        return EXIT_FAILED if stored.points.empty else 0
     runs_per_round = suite.runs_per_point * max(search.round_size for search in searches)
     command = Command(
         suite.name, folder, console, address=address, parallel=runs_per_round, is_tuning=True
     )
-    sweep.record_parent()
     with command, ResultsWriter(folder, suite) as results:
         searches = searches_of(command.surveyed(suite, results), trials)
         new_plan = partial(TuningPlan, searches, results, partial(_print_trial, console))
         command.drive_until_placed_alike(new_plan, results)
+        command.finish(results)
         if not command.has_run:
-            print_nothing_to_run(console, suite, results.table())
+            print_nothing_to_run(console, suite.name)
     console.print(_best_settings_table(searches, p99_ms))
     write_report(folder)
     return 0 if all(search.best for search in searches) else EXIT_FAILED
 
 
-def _load_of(path_or_name: str, overrides: Overrides, out: Path | None) -> str:
-    """Return "auto" if a suite leaves its rates to Paxoscope, and all its points have a peak.
-
-    Releases up to 1.0 tuned such a suite with the default clients, and their folders keep those.
-    """
+def _load_of(path_or_name: str, overrides: Overrides) -> str:
+    """Return "auto" if a suite leaves its rates to Paxoscope, and all its points have a peak."""
     try:
-        suite = load_suite(path_or_name, overrides)
+        suite = load_suite(path_or_name, overrides, restate)
     except InputError:  # Any other problem shows again with a fixed load.
         return ""
-    if accepted_p99_ms(folder := out or suite.default_folder) < math.inf:
-        stored = read_suite(folder)
-        keys = {*stored, *stored.get("base", ()), *stored.get("axes", ())}
-        if not {"load", *LOADS} & keys and _was_tuned_with_fixed_load(folder):
-            return ""
     return "" if any(point.arrival_rate_rps for point in suite.points()) else suite.load
 
 
-def _was_tuned_with_fixed_load(folder: Path) -> bool:
-    with suppress(ResultsError):  # It may have no run yet. Any damage is reported later.
-        revisions = map(revision_of, set(all_runs(folder)["revision"]))
-        return not all(revision.tunes_automatic_load for revision in revisions)
-    return False
+def _has_tried(folder: Path, suite: Suite, searches: Sequence[TuningSearch]) -> bool:
+    """Return whether a folder has at least as many trials as the searches would make."""
+    runs = read_runs(folder)
+    trial_numbers = design_numbers(runs) if suite.load else point_numbers(runs)
+    return trial_numbers.nunique() >= sum(search.trials_max for search in searches)
 
 
 def _print_trial(console: Terminal, search: TuningSearch) -> None:

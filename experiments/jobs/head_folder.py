@@ -18,7 +18,6 @@ from actors.operating_system import PRINT_PATH_OF_OUTPUT
 from experiments.errors import EXIT_FAILED, InputError
 from experiments.jobs.job_client import RayJobClient
 from experiments.jobs.job_results import REPRODUCTION_KEY, SUITE_KEY
-from experiments.storage.progress_file import mark_unfinished
 from experiments.storage.reproduction_files import OPTIONS_FILE
 from experiments.storage.store import SUITE_FILE
 
@@ -39,7 +38,6 @@ def new_job_id() -> str:
 def describe_job(initial_files: Path, metadata: Mapping[str, str]) -> None:
     """Add what `recover_job` needs to the files that a job's folder begins with."""
     (initial_files / _METADATA_FILE).write_bytes(msgspec.json.encode(metadata))
-    mark_unfinished(initial_files)
 
 
 def creation_command(job_id: str, parent: str, initial_files: str) -> str:

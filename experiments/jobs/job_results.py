@@ -16,11 +16,18 @@ from ray.job_submission import JobDetails
 from experiments.errors import InputError
 from experiments.jobs.job_client import RayJobClient
 from experiments.jobs.local_folder import open_folder
-from experiments.jobs.run_download import Download, OnRun, SeenRuns, download_runs, parse_suite
+from experiments.jobs.run_download import (
+    Download,
+    OnRun,
+    RemoteFolder,
+    SeenRuns,
+    download_runs,
+    parse_suite,
+)
 from experiments.reproduction.folder import refuse_users_files
 from experiments.storage import store
 from experiments.storage.atomic_files import make_folder, replace_files
-from experiments.storage.completeness import PROGRESS_FILE
+from experiments.storage.progress_file import PROGRESS_FILE
 from experiments.storage.reproduction_files import OPTIONS_FILE, SCORECARD
 from experiments.storage.side_files import read_json
 from experiments.suite import Suite
@@ -96,19 +103,22 @@ class SuiteResults:
     def __init__(self, job: JobDetails, client: RayJobClient, suite: Suite) -> None:
         self.default_folder = suite.default_folder
         self._read = partial(client.read_result_file, job)
+        self._list_files = partial(client.list_result_files, job)
         self._suite = suite
         self._started_at_ms = submitted_at_ms(job)
 
     def check_folder(self, folder: Path) -> None:
         """Create a folder. Raise InputError if it holds anything but results of this suite."""
+        if store.sweeps_in(folder):  # Only the job's record can tell whether it may add runs.
+            store.StoredRuns(folder, self._suite).load()
+            return
         with suppress(store.FolderInUse), open_folder(folder, self._suite, self._started_at_ms):
             pass  # Opening a writer creates the folder and checks it.
 
     def download(self, folder: Path, on_run: OnRun, seen: SeenRuns) -> Download | None:
         """Copy the finished runs that a folder lacks into it."""
-        return download_runs(
-            self._read, self._suite, folder, on_run, started_at_ms=self._started_at_ms, seen=seen
-        )
+        remote = RemoteFolder(self._read, self._list_files, self._started_at_ms)
+        return download_runs(remote, self._suite, folder, on_run, seen)
 
 
 class ReproductionResults:
@@ -163,7 +173,6 @@ class ReproductionResults:
             size_bytes=sum(download.size_bytes for download in finished),
             is_reportable=(folder / SCORECARD).is_file(),
             skipped_runs=sum(download.skipped_runs for download in finished),
-            has_newer_suite=any(download.has_newer_suite for download in finished),
         )
 
     def _download_suite(
@@ -173,8 +182,9 @@ class ReproductionResults:
             return self._read(f"{name}/{path}")
 
         suite = parse_suite(self._job.submission_id, read(store.SUITE_FILE) or b"")
-        at_ms = submitted_at_ms(self._job)
-        return download_runs(read, suite, folder / name, on_run, started_at_ms=at_ms, seen=seen)
+        list_files = partial(self._client.list_result_files, self._job)
+        remote = RemoteFolder(read, list_files, submitted_at_ms(self._job))
+        return download_runs(remote, suite, folder / name, on_run, seen)
 
     def _read(self, name: str) -> bytes | None:
         return self._client.read_result_file(self._job, name)

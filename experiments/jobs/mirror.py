@@ -15,13 +15,11 @@ from typing import Self
 import msgspec
 from ray.job_submission import JobDetails, JobStatus
 
-from experiments.errors import EXIT_FAILED
 from experiments.jobs import job_file
 from experiments.jobs.job_client import POLL_S, RayJobClient
 from experiments.jobs.job_results import results_of
 from experiments.jobs.run_download import Download, OnRun, SeenRuns
-from experiments.storage.completeness import PROGRESS_FILE, UNFINISHED_FILE
-from experiments.storage.progress_file import Progress, ProgressFile, mark_finished, mark_unfinished
+from experiments.storage.progress_file import PROGRESS_FILE, Progress, ProgressFile
 from experiments.storage.table_files import ResultsError
 from experiments.text import counted
 
@@ -83,20 +81,11 @@ class JobMirror:
             self._seen.clear()
         new = results_of(job, self._client).download(self._folder, on_run, self._seen)
         if new is not None:
-            self._mark_folder(job, new)
             self._total = new._replace(
                 runs=self._total.runs + new.runs, size_bytes=self._total.size_bytes + new.size_bytes
             )
         record_download(job, self._folder, new)
         return None if new is None else self._total
-
-    def _mark_folder(self, job: JobDetails, new: Download) -> None:
-        if new.has_newer_suite:  # The job tells nothing about whether that suite is finished.
-            return
-        if not new.skipped_runs and self._has_tried_all_runs(job):
-            mark_finished(self._folder)
-        elif new.runs or new.skipped_runs:  # Otherwise, another command may have completed it.
-            mark_unfinished(self._folder)
 
     def _relay_progress(self, job: JobDetails) -> None:
         """Copy the job's progress file if it has changed, unless another command writes ours."""
@@ -111,11 +100,6 @@ class JobMirror:
         if has_changed and not self._progress_file.has_other_writer:
             # The dashboard compares this time with our clock, not with the cluster's.
             self._progress_file.write(msgspec.structs.replace(progress, updated_at_s=time.time()))
-
-    def _has_tried_all_runs(self, job: JobDetails) -> bool:
-        if job.driver_exit_code == EXIT_FAILED:  # Either some runs failed, or the sweep itself.
-            return UNFINISHED_FILE not in self._client.list_result_files(job)
-        return bool(job.status == JobStatus.SUCCEEDED)
 
 
 def missing_results(job: JobDetails, download: Download | None) -> str:

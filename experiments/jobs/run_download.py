@@ -6,22 +6,25 @@ of evidence.
 """
 
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Collection
+from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
+
+import pandas as pd
+from msgspec.structs import replace
 
 from experiments.errors import InputError
 from experiments.jobs.local_folder import open_folder
 from experiments.runner.suite_plan import finished_runs
-from experiments.schema.peak_roles import at_rates
 from experiments.schema.rows import Run, runs_in
 from experiments.schema.tables import HISTORY_FILE, LOG_FILE
 from experiments.schema.validity import OK
 from experiments.storage import store
-from experiments.storage.atomic_files import replace_file
+from experiments.storage.former_defaults import suite_to_rerun
 from experiments.storage.journal import JOURNAL_FILE
 from experiments.storage.placements import superseded_ids
-from experiments.storage.settled import SETTLED_FILE
+from experiments.storage.record import RECORD_FILE, Record
 from experiments.storage.table_files import digests_of
 from experiments.suite import Suite
 
@@ -44,8 +47,16 @@ class Download(NamedTuple):
     """Whether the folder now has enough for a report."""
     skipped_runs: int = 0
     """How many runs the folder still lacks, because their tables could not be read."""
-    has_newer_suite: bool = False
-    """Whether the folder has kept a suite that is newer than the job's."""
+
+
+class RemoteFolder(NamedTuple):
+    """The result folder of one suite of a job."""
+
+    read: ReadFile
+    list_files: Callable[[], Collection[str]] = list
+    """Returns the paths in the job's own folder. `read` cannot tell an empty file from none."""
+    started_at_ms: int | None = None
+    """When the job was submitted, if that is known."""
 
 
 def parse_suite(job_id: str | None, text: str | bytes) -> Suite:
@@ -57,73 +68,95 @@ def parse_suite(job_id: str | None, text: str | bytes) -> Suite:
 
 
 def download_runs(
-    read: ReadFile,
+    remote: RemoteFolder,
     suite: Suite,
     folder: Path,
     on_run: OnRun = lambda: None,
-    *,
-    started_at_ms: int | None = None,
     seen: SeenRuns | None = None,
 ) -> Download | None:
     """Copy the finished runs that a folder lacks into it. Return None if the job has none.
 
-    The folder keeps a suite that was stored after the job `started_at_ms`. Runs in `seen` are
-    neither checked nor requested, and all others are added to it.
+    The folder keeps a suite that was stored after the job had started. Runs in `seen` are neither
+    checked nor requested, and all others are added to it.
     """
     seen = set() if seen is None else seen
-    # The job moves rows from the journal to the table, and settles them last. Reading in this order
-    # misses none.
-    settled = read(SETTLED_FILE)
-    journal = read(JOURNAL_FILE) or b""
-    table = read(store.RUNS_FILE)
-    if table is None:
+    if (listing := _read_listing(remote, suite)) is None:
         return None
-    with (
-        open_folder(folder, suite, started_at_ms) as (results, has_newer_suite),
-        tempfile.TemporaryDirectory() as temporary_folder,
-    ):
-        (Path(temporary_folder) / JOURNAL_FILE).write_bytes(journal)
-        (Path(temporary_folder) / store.RUNS_FILE).write_bytes(table)
-        remote_runs = store.all_runs(temporary_folder)
+    suite, record, remote_runs, size_bytes = listing
+    with open_folder(folder, suite, remote.started_at_ms, record.code) as (results, is_newer):
         keys = [(folder, *run) for run in remote_runs[["run_id", "started_at"]].to_numpy()]
         new_runs = remote_runs.loc[[key not in seen for key in keys]]
         already_here = finished_runs(new_runs["run_id"], results)
         already_here -= superseded_ids(results.table(), remote_runs)
-        missing = new_runs[~new_runs["run_id"].isin(already_here)]
-        copied_runs = skipped_runs = 0
-        size_bytes = len(table)
         local_rows = results.rows()
-        for row in runs_in(missing):
-            if _is_known_failure(row, local_rows.get(row["run_id"])):
-                continue
+        missing = [
+            row
+            for row in runs_in(new_runs[~new_runs["run_id"].isin(already_here)])
+            if not _is_known_failure(row, local_rows.get(row["run_id"]))
+        ]
+        if missing and not is_newer:
+            _adopt(results, replace(record, unfinished=record.unfinished or "run"))
+        sizes_bytes = []
+        for row in missing:
             on_run()
-            names = digests_of(row["checksums"])
-            files = {name: read(f"{name}/{row['run_id']}.parquet") or b"" for name in names}
-            # The files do not match the row if the run was retried meanwhile.
-            has_all_files = all(files.values())
-            if has_all_files and row["checksums"] in {"", store.checksums(files)}:
-                results.save_evidence(row["run_id"], _read_evidence(read, row))
-                results.copy_run(row, files)
-                copied_runs += 1
-                size_bytes += sum(map(len, files.values()))
-            else:
-                skipped_runs += 1
-        if not has_newer_suite:  # The job may have replaced the rates of runs that are here.
-            rated = at_rates(remote_runs)
-            results.mark_former_rates(dict(zip(rated["run_id"], rated["former_rate"], strict=True)))
-            if suite.searches_peaks:
-                _copy_settled(settled, folder)
+            sizes_bytes.append(_copy_run(remote.read, row, results))
         seen.update(keys)
+        skipped_runs = sizes_bytes.count(0)
+        if not (is_newer or skipped_runs or record.unfinished):
+            _adopt(results, record)
         is_reportable = bool(results.outcomes())
-        return Download(copied_runs, size_bytes, is_reportable, skipped_runs, has_newer_suite)
+    copied_runs = len(missing) - skipped_runs
+    return Download(copied_runs, size_bytes + sum(sizes_bytes), is_reportable, skipped_runs)
 
 
-def _copy_settled(content: bytes | None, folder: Path) -> None:
-    """Give a folder the job's record of settled runs. An earlier release's job has none."""
-    if content is None:
-        (folder / SETTLED_FILE).unlink(missing_ok=True)  # The next reader derives it.
-    else:
-        replace_file(folder / SETTLED_FILE, content)
+def _read_listing(
+    remote: RemoteFolder, suite: Suite
+) -> tuple[Suite, Record, pd.DataFrame, int] | None:
+    """Return a job's suite, its record, its rows and their size in bytes; None without rows."""
+    # A job moves rows from the journal to the table, and finishes its record last. Reading in this
+    # order misses no row of a finished record.
+    files = {RECORD_FILE: remote.read(RECORD_FILE)}
+    if files[RECORD_FILE] is None:
+        files = store.files_without_record(remote.read, remote.list_files())
+    files |= {name: remote.read(name) for name in (JOURNAL_FILE, store.RUNS_FILE)}
+    if (table := files[store.RUNS_FILE]) is None:
+        return None
+    with tempfile.TemporaryDirectory() as temporary:
+        copy = Path(temporary)
+        for name, content in files.items():
+            if content is not None:
+                (copy / name).write_bytes(content)
+        runs = store.all_runs(copy)
+        record = store.record_of(copy, runs)
+        with suppress(ValueError):  # Only a job without a record has its suite among these files.
+            suite = suite_to_rerun(copy)
+    return replace(suite, survey=record.survey), record, runs, len(table)
+
+
+def _adopt(results: store.ResultsWriter, record: Record) -> None:
+    """Copy a job's questions and state into a folder, and once finished also its replacements."""
+    results.decide(
+        asked=record.asked,
+        unfinished=record.unfinished,
+        reference_rate_rps=record.reference_rate_rps,
+        defaults=record.defaults,
+    )
+    if not record.unfinished:
+        local = results.record.replaced
+        of_other_runs = {key: local[key] for key in local.keys() - record.asked}
+        results.decide(replaced=of_other_runs | record.replaced)
+
+
+def _copy_run(read: ReadFile, row: Run, results: store.ResultsWriter) -> int:
+    """Copy a run, and return the size of its tables in bytes; 0 if they cannot be read."""
+    names = digests_of(row["checksums"])
+    files = {name: read(f"{name}/{row['run_id']}.parquet") or b"" for name in names}
+    # The files do not match the row if the run was retried meanwhile.
+    if not (all(files.values()) and row["checksums"] in {"", store.checksums(files)}):
+        return 0
+    results.save_evidence(row["run_id"], _read_evidence(read, row))
+    results.copy_run(row, files)
+    return sum(map(len, files.values()))
 
 
 def _is_known_failure(remote: Run, local: Run | None) -> bool:

@@ -14,26 +14,32 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
-import pandas as pd
-
 from actors.notation.formatting import counted
-from experiments.errors import InputError
+from experiments.analysis.sweep import Sweep
+from experiments.errors import EXIT_FAILED, InputError
 from experiments.jobs import head_folder, job_file
 from experiments.jobs.dependencies import Dependencies, pip_requirements
 from experiments.jobs.fetch import OnResults, attach, hints_for
 from experiments.jobs.job_client import RayJobClient
 from experiments.jobs.job_results import SUBMITTED_KEY, SUITE_KEY
+from experiments.runner.outcome import print_outcome
 from experiments.runner.preparation import prepare_sweep
-from experiments.runner.progress.progress_display import warn_of_other_version
-from experiments.runner.suite_plan import at_peaks, rows_of, stored_ids
+from experiments.runner.suite_plan import ask_known_questions, stored_ids
+from experiments.runner.suite_run import FinishedSuite
 from experiments.runner.sweep import pending_runs
 from experiments.signals import with_hint
 from experiments.storage import environment
-from experiments.storage.progress_file import mark_finished
-from experiments.storage.settled import read_settled, write_settled
-from experiments.storage.store import RUNS_FILE, SUITE_FILE, ResultsWriter, all_runs, encode_suite
+from experiments.storage.record import write_record
+from experiments.storage.store import (
+    RUNS_FILE,
+    SUITE_FILE,
+    ResultsWriter,
+    all_runs,
+    encode_suite,
+    read_runs,
+)
 from experiments.storage.table_files import arrow, encode
-from experiments.suite import Suite, expand
+from experiments.suite import Suite
 from experiments.suite.overrides import Overrides, from_texts
 from experiments.terminal import Terminal, visible
 
@@ -83,24 +89,24 @@ def submit(
     sweep = prepare_sweep(path_or_name, out, Terminal(), overrides)
     suite, folder = sweep.suite, sweep.folder
     client = connect(destination)
-    sweep.record_parent()
+    if not sweep.claim_folder(Terminal(), sweep.other_program()):
+        print_outcome(Terminal(), Sweep(read_runs(folder), folder))
+        return 0 if FinishedSuite.stored_in(folder, suite).has_succeeded else EXIT_FAILED
     with ResultsWriter(folder, suite) as results:
+        ask_known_questions(suite, results)
         missing = pending_runs(suite, results)
         # A missing run that is stored has failed. The job retries it, and does not get its row.
         failed_run_ids = set(stored_ids(missing, results).values())
-        all_suite_runs = expand(at_peaks(suite, results))  # With the results of any peak search.
-        rows = rows_of(all_suite_runs, results).values()
+        results.decide(unfinished="run" if missing else "")
     if not missing:
-        mark_finished(folder)
         print(visible(f"{suite.name}: all runs are finished"))
-        warn_of_other_version(Terminal(), pd.DataFrame(list(rows)))
         return 0
     options = f" --parallel {parallel}" if parallel else ""
     work = Work(
         announcement=visible(f"{suite.name}: {counted(len(missing), 'run')},"),
         arguments=f'run "$folder/{SUITE_FILE}" --no-report{options}',
         metadata=_metadata(suite),
-        copy_previous=partial(_copy_previous, suite, folder, failed_run_ids),
+        copy_previous=partial(_copy_previous, suite, results, failed_run_ids),
     )
     return start_job(work, client, destination, folder, follows=follows, on_results=on_results)
 
@@ -185,13 +191,14 @@ def _build_job_package(package: Path, copy_previous: Callable[[Path], None]) -> 
     copy_previous(previous)
 
 
-def _copy_previous(suite: Suite, results: Path, replaced: Collection[str], previous: Path) -> None:
-    """Copy a suite and its run table into the folder `previous`, without the `replaced` runs."""
+def _copy_previous(
+    suite: Suite, results: ResultsWriter, retried: Collection[str], previous: Path
+) -> None:
+    """Copy a suite, its record and its rows into the folder `previous`, without `retried` runs."""
     (previous / SUITE_FILE).write_bytes(encode_suite(suite))
-    if settled := read_settled(results):
-        write_settled(previous, settled)
-    if (results / RUNS_FILE).is_file():
-        table = all_runs(results)
-        finished = table[~table["run_id"].isin(replaced)]
+    write_record(previous, results.record)
+    if (results.folder / RUNS_FILE).is_file():
+        table = all_runs(results.folder)
+        finished = table[~table["run_id"].isin(retried)]
         if len(finished):
             (previous / RUNS_FILE).write_bytes(encode(arrow(finished)))

@@ -6,18 +6,19 @@ A reproduction needs all its runs to judge the claims, so the job gets a copy of
 import shlex
 import shutil
 from collections.abc import Sequence
-from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
+from experiments.errors import EXIT_FAILED
 from experiments.jobs.fetch import OnResults
 from experiments.jobs.job_results import REPRODUCTION_KEY, other_kind_error, read_options
 from experiments.jobs.submit import Destination, Work, connect, start_job
+from experiments.reproduction.folder import stored_result
+from experiments.reproduction.selection import wanted_figures
 from experiments.storage.reproduction_files import COMMANDS, MESSAGES, OPTIONS_FILE, SCORECARD
-from experiments.storage.settled import write_settled
-from experiments.storage.store import REPORT_FILE, SUITE_FILE, all_runs, settled_of
-from experiments.storage.table_files import ResultsError
-from experiments.terminal import visible
+from experiments.storage.store import REPORT_FILE, SUITE_FILE
+from experiments.suite import evaluations
+from experiments.terminal import Terminal, visible
 
 EVALUATIONS = {
     "reproduction": "spaxos",
@@ -59,6 +60,11 @@ def submit_reproduction(
         copy_previous=partial(_copy_previous, folder),
     )
     client = connect(destination)
+    wanted = wanted_figures(EVALUATIONS[name], figure_ids, claim_ids, quick=quick)
+    evaluation = None if EVALUATIONS[name] == evaluations.DEFAULT else EVALUATIONS[name]
+    kind = {"evaluation": evaluation, "backend": None, "precision": None}
+    if stored := stored_result(folder, kind, evaluations.suites_of(wanted), Terminal()):
+        return 0 if stored.has_succeeded else EXIT_FAILED
     return start_job(work, client, destination, folder, follows=follows, on_results=on_results)
 
 
@@ -74,7 +80,3 @@ def _copy_previous(folder: Path, destination: Path) -> None:
             shutil.copytree(
                 path, destination / path.name, ignore=shutil.ignore_patterns(REPORT_FILE)
             )
-            # The job marks the copy as unfinished, so it could not derive an older folder's record.
-            with suppress(ResultsError):  # It may have no runs.
-                if (settled := settled_of(path, all_runs(path))).run_ids:
-                    write_settled(destination / path.name, settled)

@@ -25,7 +25,7 @@ def with_surveyed_links(config: RunConfig, measured: RunResult, survey: Survey |
 
     A rate that is only a lower bound limits nothing. Nor does a node that was not surveyed.
     """
-    if not (survey and survey.links and config.is_unmodelled):
+    if not (survey and survey.links and config.has_real_hosts):
         return measured
     counters, placement = measured.tables["counters"], measured.tables.get("placement")
     if placement is None or "own_node" not in counters:  # The run has failed.

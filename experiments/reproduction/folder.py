@@ -7,14 +7,13 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
-import pandas as pd
-
 from actors.notation.text_files import SIDE_FILE
 from experiments.errors import InputError
 from experiments.reproduction.claims import CLAIMS, Points, points_of
-from experiments.runner.progress.progress_display import warn_of_other_version
-from experiments.runner.suite_run import Command, this_command
+from experiments.runner.other_program import OtherProgram, has_all_answers
+from experiments.runner.suite_run import Command, print_nothing_to_run, this_command
 from experiments.runner.sweep import missing_runs
+from experiments.schema.validity import is_valid
 from experiments.storage import reproduction_files as files
 from experiments.storage.atomic_files import link_out, make_folder, replace_file
 from experiments.storage.reproduction_files import Score
@@ -75,6 +74,28 @@ def refuse_users_files(folder: Path) -> None:
                 raise InputError(f"{folder}: {reason}")
 
 
+def stored_result(
+    folder: Path, options: Mapping[str, object], wanted: Sequence[str], console: Terminal
+) -> Reproduction | None:
+    """Return another release's reproduction with these options, if it has the `wanted` suites.
+
+    If other code began it and anything is missing, set it aside. Raise ResultsError.
+    """
+
+    def is_answered() -> bool:
+        has_scores = (folder / files.SCORECARD).is_file()
+        return has_scores and all(has_all_answers(folder / name) for name in wanted)
+
+    stored = files.known_options(folder)
+    if not stored or any(stored.get(key) != value for key, value in options.items()):
+        return None  # `lock_options` refuses a reproduction of another kind.
+    other = OtherProgram.find(folder, is_answered)
+    if other is None or other.resolve(console):
+        return None
+    is_safe = all(is_valid(files.runs_of_suite(folder / name)).all() for name in wanted)
+    return Reproduction(folder, _asked_scores(files.read_scores(folder), wanted), is_safe)
+
+
 def run_and_judge(
     name: str,
     folder: Path,
@@ -111,11 +132,13 @@ def run_and_judge(
             points[path.name] = points_of(files.runs_of_suite(path))
             scores = _store(folder, judge(points))
     if to_run and not command.has_run:
-        console.print_progress(f"{name}: all runs are finished")
-        warn_of_other_version(console, pd.concat(map(files.runs_of_suite, to_run)))
+        print_nothing_to_run(console, name)
+    return Reproduction(folder, _asked_scores(scores, wanted), has_succeeded)
+
+
+def _asked_scores(scores: Sequence[Score], wanted: Sequence[str]) -> list[Score]:
     asked_ids = {claim.claim_id for claim in CLAIMS if set(wanted).issuperset(claim.suites)}
-    asked_scores = [score for score in scores if score["id"] in asked_ids]
-    return Reproduction(folder, asked_scores, has_succeeded)
+    return [score for score in scores if score["id"] in asked_ids]
 
 
 def _is_finished(folder: Path, suite: Suite) -> bool:

@@ -20,7 +20,13 @@ from actors.operating_system import equal_threads, pin_thread
 from experiments.analysis.warnings.result_checks import check_results, group_by_rule
 from experiments.errors import InputError
 from experiments.reproduction import of_real_hosts
-from experiments.reproduction.folder import Reproduction, lock_options, name_of, run_and_judge
+from experiments.reproduction.folder import (
+    Reproduction,
+    lock_options,
+    name_of,
+    run_and_judge,
+    stored_result,
+)
 from experiments.reproduction.real_hosts import suites
 from experiments.reproduction.real_hosts.hardware import TEST_BED_MBIT_S, Hardware, Setup
 from experiments.reproduction.real_hosts.stored import HARDWARE_KEY, hardware_of, runs_by_suite
@@ -30,9 +36,7 @@ from experiments.runner.progress.machine_pace import slowness
 from experiments.runner.progress.time_estimate import expected_s
 from experiments.runner.sweep import missing_runs
 from experiments.schema.validity import is_valid
-from experiments.storage.reproduction_files import known_options
-from experiments.storage.store import SUITE_FILE
-from experiments.suite import RunSpec, Suite, evaluations, load_suite
+from experiments.suite import RunSpec, Suite, evaluations
 from experiments.terminal import Terminal
 from experiments.testbed import network, testbed
 from experiments.testbed.network import UNLIMITED, Limits
@@ -101,6 +105,30 @@ class MeasurementPlan(NamedTuple):
         return expected_s(runs) + rounds * _ACTORS_START_S / self.hardware.host_cores
 
 
+def stored_measurement(
+    figure_ids: Sequence[str],
+    claim_ids: Sequence[str],
+    *,
+    out: Path | None,
+    quick: bool,
+    console: Terminal,
+    pin_cores: bool = False,
+) -> Reproduction | None:
+    """Return another release's finished measurement, or set its folder aside; see `stored_result`.
+
+    Call this before `plan_measurement`. Raise InputError.
+    """
+    wanted_ids = wanted_figures(evaluations.ON_REAL_HOSTS, figure_ids, claim_ids, quick=quick)
+    folder = out or Path("results") / name_of(evaluations.ON_REAL_HOSTS, quick=quick)
+    hardware = hardware_of(folder)
+    if hardware is None or (pin_cores and hardware.setup is not Setup.PINNED_CORES):
+        return None
+    impossible = suites.why_left_out(hardware)
+    wanted = [name for name in evaluations.suites_of(wanted_ids) if name not in impossible]
+    options = {"quick": quick, "evaluation": evaluations.ON_REAL_HOSTS}
+    return stored_result(folder, options, wanted, console)
+
+
 def plan_measurement(
     figure_ids: Sequence[str],
     claim_ids: Sequence[str],
@@ -118,8 +146,6 @@ def plan_measurement(
     earlier = hardware_of(folder)
     if pin_cores and earlier and earlier.setup is not Setup.PINNED_CORES:
         raise InputError(f"{folder}: was begun without --pin-cores; choose another with --out")
-    if earlier and earlier.setup is Setup.TEST_BED:
-        return _plan_of_stored(name, folder, earlier, wanted, quick=quick)
     if earlier and is_on_own_test_bed():
         hardware = earlier
     else:
@@ -130,9 +156,7 @@ def plan_measurement(
         raise InputError(f"{folder}: was measured on other hardware, with {fields}; {advice}")
     hardware = earlier or hardware
     options = {"quick": quick, "evaluation": evaluations.ON_REAL_HOSTS}
-    # Earlier releases stored fewer fields.
-    stored = known_options(folder)[HARDWARE_KEY] if earlier else msgspec.to_builtins(hardware)
-    lock_options(folder, {**options, HARDWARE_KEY: stored})
+    lock_options(folder, {**options, HARDWARE_KEY: msgspec.to_builtins(hardware)})
     possible = suites.suites_for(hardware, quick=quick)
     missing = {}
     for suite in (possible[name] for name in wanted if name in possible):
@@ -142,24 +166,6 @@ def plan_measurement(
     if plan.needs_test_bed:  # A folder that root has begun may be resumed without root.
         network.check_prerequisites()
     return plan
-
-
-def _plan_of_stored(
-    name: str, folder: Path, hardware: Hardware, wanted: Sequence[str], *, quick: bool
-) -> MeasurementPlan:
-    """Return a plan without runs, which shows the suites that a folder has stored.
-
-    Raise InputError if a wanted suite is unfinished, since this release cannot add runs to it.
-    """
-    stored = {key: load_suite(str(folder / key / SUITE_FILE)) for key in runs_by_suite(folder)}
-    needed = set(wanted) - suites.why_left_out(hardware).keys()
-    finished = {key for key, suite in stored.items() if not missing_runs(suite, folder / key)}
-    if needed - finished or known_options(folder).get("quick") != quick:
-        raise InputError(
-            f"{folder}: an earlier release began it, so no runs can be added; "
-            "choose another folder with --out"
-        )
-    return MeasurementPlan(name, folder, hardware, stored, wanted, missing={})
 
 
 def run_on_test_bed(plan: MeasurementPlan, arguments: Sequence[str]) -> int:

@@ -10,7 +10,13 @@ from msgspec.structs import replace
 
 from experiments.extras.checking import message_counts
 from experiments.reproduction.claims import CLAIMS, scorecard
-from experiments.reproduction.folder import Reproduction, lock_options, name_of, run_and_judge
+from experiments.reproduction.folder import (
+    Reproduction,
+    lock_options,
+    name_of,
+    run_and_judge,
+    stored_result,
+)
 from experiments.reproduction.selection import wanted_figures
 from experiments.storage import reproduction_files as files
 from experiments.suite import Suite, evaluations, load_suite
@@ -43,6 +49,9 @@ def reproduce(
         options["precision"] = precision
     name = name_of(evaluation, quick=quick, precision=precision)
     folder = out or Path("results") / name
+    of_kind = {"evaluation": None, "precision": None} | options
+    if stored := stored_result(folder, of_kind, evaluations.suites_of(wanted), console):
+        return stored
     lock_options(folder, options)
     ended = run_and_judge(
         name,

@@ -1,25 +1,28 @@
 """Prints how a sweep has ended: the last output of `paxoscope run`, and the text of `Results`."""
 
 import os
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
 import msgspec
+import pandas as pd
+from msgspec.structs import replace
 from rich.text import Text
 
+from experiments.analysis.last_suite import last_suite
 from experiments.analysis.sweep import Sweep
 from experiments.analysis.sweep_pair import SweepPair
 from experiments.errors import InputError, exporting
 from experiments.runner.precision_plan import PrecisionPlan
-from experiments.runner.suite_plan import at_peaks, rows_of
-from experiments.runner.suite_run import FinishedSuite
-from experiments.schema.peak_roles import AT
-from experiments.schema.rows import Run
-from experiments.schema.suite_order import baseline_name
+from experiments.runner.search.peak_search import with_points
+from experiments.schema.peak_roles import AT, TRIAL
+from experiments.schema.questions import with_defaults
+from experiments.schema.rows import IN_LAST_SUITE, Run, runs_in
+from experiments.schema.suite_order import baseline_name, in_order
 from experiments.storage import read_notes, store
-from experiments.suite import Suite, describe_point, expand, run_of
-from experiments.suite.self_contained import check_settings
+from experiments.storage.joined_runs import BASELINE_PREFIX
+from experiments.suite import RunConfig, Suite, config_of, describe_point, run_of
 from experiments.terminal import Terminal
 from experiments.text.result_table import print_change, print_result
 from experiments.text.warning_table import print_warnings
@@ -29,50 +32,51 @@ PEAKS_MAX = 12
 
 
 @exporting("the table")
-def print_outcome(console: Terminal, sweep: Sweep, finished: FinishedSuite | None = None) -> None:
+def print_outcome(console: Terminal, sweep: Sweep, runs: pd.DataFrame | None = None) -> None:
     """Print a sweep's peaks, shortfalls, warnings and result, and the change from its parent.
 
-    Pass `finished` if this process has run the suite. Otherwise it is read from the folder.
+    The warnings cover `runs`, by default all runs of the sweep.
     """
-    for remark in _remarks(finished.suite, finished.rows) if finished else _stored_remarks(sweep):
+    runs = sweep.all_runs if runs is None else runs
+    for remark in _remarks(sweep.folder, runs):
         console.print(remark, soft_wrap=True)
-    print_warnings(console, sweep, finished.runs if finished else sweep.all_runs)
+    print_warnings(console, sweep, runs)
     print_result(console, sweep)
     with suppress(InputError):  # A damaged baseline must not cost the report.
         if parent := _parent_of(sweep):
             print_change(console, SweepPair.of(parent, sweep))
 
 
-def _remarks(suite: Suite, rows: Mapping[str, Run]) -> Iterator[Text]:
-    """Yield the settings at the measured peaks, and why points fall short of the precision."""
-    points = [point for point in suite.points() if run_of(suite, point).run_id in rows]
+def _remarks(folder: Path | None, runs: pd.DataFrame) -> Iterator[Text]:
+    """Yield the settings at the last suite's peaks, and why points fall short of the precision."""
+    try:
+        suite = msgspec.convert(last_suite(folder, runs), Suite)
+    except ValueError:  # The runs can be read without their suite.
+        return
+    if not (suite.searches_peaks or suite.precision):
+        return
+    is_of_baseline = runs["run_id"].str.startswith(BASELINE_PREFIX)
+    runs = runs[
+        runs.get(IN_LAST_SUITE, default=True) & (runs["peak_role"] != TRIAL) & ~is_of_baseline
+    ]
+    keys = [key for key in suite.varying_settings if key in runs]
+    rows = runs_in(in_order(runs, [*keys, "arrival_rate_rps", "clients"]))
+    rows_by_id = {run_of(suite, _point_of(row), row["repeat"]).run_id: row for row in rows}
+    points = list(dict.fromkeys(map(_point_of, rows)))
     peaks = [describe_point(suite, at, with_choices=True) for at in points if at.peak_role == AT]
-    if 0 < len(peaks) <= PEAKS_MAX:
+    if 0 < len(peaks := list(dict.fromkeys(peaks))) <= PEAKS_MAX:
         yield Text("\n  ".join(["Settings at the peaks:", *peaks]) + "\n")
     if suite.precision:
-        plan = PrecisionPlan(suite, rows)
+        plan = PrecisionPlan(with_points(suite, points), rows_by_id)
         for point in points:
             if shortfall := plan.point_of(run_of(suite, point)).shortfall:
                 yield Text(f"{describe_point(suite, point)}: {shortfall}", "yellow")
 
 
-def _stored_remarks(sweep: Sweep) -> list[Text]:
-    """Return the `_remarks` on a folder's last suite, unless it names a user's files.
-
-    Expanding such a suite would run their code, and a folder may come from anyone.
-    """
-    assert sweep.folder is not None
-    with suppress(ValueError):  # The runs can be read without their suite.
-        suite = msgspec.convert(store.read_suite(sweep.folder), Suite)
-        if suite.searches_peaks or suite.precision:
-            on_axes = [{key: value} for key, values in suite.axes.items() for value in values]
-            for settings in (suite.base, *on_axes, *suite.cases.values()):
-                check_settings(settings)
-            stored = store.StoredRuns(sweep.folder, suite).load()
-            suite, shown = at_peaks(suite, stored), set(sweep.all_runs["run_id"])
-            rows = rows_of(expand(suite), stored).items()
-            return list(_remarks(suite, {key: row for key, row in rows if row["run_id"] in shown}))
-    return []
+def _point_of(row: Run) -> RunConfig:
+    """Return the settings that a run shares with its repeats."""
+    config = with_defaults(config_of(row), ["dilation", "run_length", *row["planned"].split()])
+    return replace(config, seed=row["seed"] - row["repeat"])
 
 
 def _parent_of(sweep: Sweep) -> Sweep | None:

@@ -14,6 +14,7 @@ The measures are the throughput and the p99 latency.
 import math
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
+from functools import cached_property
 from itertools import combinations
 
 import numpy as np
@@ -51,10 +52,14 @@ class PointPlan:
         kept_ids = [run_id for run_id in self.run_ids if run_id in rows and run_id not in again]
         self._rows = [rows[run_id] for run_id in kept_ids]
         self._under_way = 0  # The number of runs that have started and not ended.
-        self._simulation_s = run_s(point) if point.backend == "simulation" else 0.0
         self.rivals: dict[str, int] = {}
         """For each rival's protocol: how many valid repeats should separate the intervals."""
         self._update_exactness()
+
+    @cached_property
+    def _simulation_s(self) -> float:
+        """The expected time of a run. It needs a user's protocol, which readers do not import."""
+        return run_s(self.config) if self.config.backend == "simulation" else 0.0
 
     def _update_exactness(self) -> None:
         """Compute from the rows how exact each measure is, and which is the least exact."""

@@ -7,29 +7,28 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
-import msgspec
 from msgspec.structs import replace
 
 from actors.notation.formatting import round_significant
 from actors.operating_system import expand_home
 from actors.services.kv_filling import filling_requests
+from experiments.analysis.last_suite import last_survey
 from experiments.analysis.reference_rate import reference_order
 from experiments.analysis.sweep import Sweep
 from experiments.errors import InputError
 from experiments.model.capacity import can_saturate
+from experiments.runner.other_program import OtherProgram, has_finished
 from experiments.runner.planning import margins
-from experiments.runner.planning.method import Method
-from experiments.runner.planning.sizing import has_real_hosts
 from experiments.schema.validity import is_valid
 from experiments.storage import store
-from experiments.storage.completeness import is_finished
+from experiments.storage.former_defaults import restate
 from experiments.storage.notes import update_notes
 from experiments.storage.table_files import ResultsError
 from experiments.suite import Suite
+from experiments.suite.definition import Survey
 from experiments.suite.expansion import describe_point
 from experiments.suite.overrides import Overrides
 from experiments.suite.parsing import load_possible
-from experiments.suite.revisions import revision_of
 from experiments.suite.run_config import RunConfig
 from experiments.suite.scope import idle_axes
 from experiments.terminal import Terminal
@@ -56,9 +55,27 @@ class PreparedSweep(NamedTuple):
                 return Path(locate(self.origin)).relative_to(Path(locate(self.folder)).parent)
         return None
 
+    def other_program(self) -> OtherProgram | None:
+        """Return what happens to the folder if other code began it. Raise ResultsError."""
+        found = OtherProgram.find(self.folder, lambda: has_finished(self.folder, self.suite))
+        if found:  # A folder with another suite's results is refused, and not moved.
+            store.StoredRuns(self.folder, self.suite).load()
+        return found
+
+    def claim_folder(self, console: Terminal, other: OtherProgram | None) -> bool:
+        """Make the folder ready for new runs, unless the `other` program's result stands.
+
+        The parent, or else a folder that was set aside, becomes the default baseline.
+        """
+        aside = other.resolve(console) if other else None
+        if other and not aside:
+            return False
+        (self if self.parent or not aside else self._replace(origin=aside)).record_parent()
+        return True
+
     def record_parent(self) -> None:
-        """Make the parent, if any, the default baseline. Call this before opening the folder."""
-        if parent := self.parent:
+        """Make the parent, if any, the default baseline of a new folder. Call it before opening."""
+        if (parent := self.parent) and not store.sweeps_in(self.folder):
             # The results matter more, and whoever opens the folder next reports its problems.
             with suppress(InputError, OSError), store.ResultsWriter(self.folder, self.suite):
                 update_notes(self.folder, parent=parent.as_posix())
@@ -74,23 +91,28 @@ def prepare_sweep(
     """Prepare a sweep without writing anything, and say what will not run as asked.
 
     `source` is a suite's name or path with `overrides`, or a checked suite with its `origin`. A
-    rerun keeps the origin's reference rate, and a continued folder its defaults. Raise InputError.
+    rerun keeps the origin's reference rate and request size, and a continued folder its survey.
+    Raise InputError.
     """
     overrides = overrides or {}
-    suite, reasons = load_possible(source, overrides) if isinstance(source, str) else (source, [])
+    suite, reasons = load_to_run(source, overrides) if isinstance(source, str) else (source, [])
     if isinstance(source, str) and Path(source).name == store.SUITE_FILE:
         runs_file = expand_home(source).with_name(store.RUNS_FILE)
         origin = runs_file.parent if runs_file.is_file() else None
     folder = out or suite.default_folder
-    # An interrupted sweep may yet lower its reference rate, so resuming it must not fix that rate.
-    is_resumed = origin and origin.resolve() == folder.resolve() and not is_finished(folder)
-    if origin and suite.load and "reference_rate_rps" not in overrides and not is_resumed:
-        suite = _with_rate_of(origin, suite)
-    sweep = PreparedSweep(_with_defaults_of(folder, suite), folder, origin)
+    if origin and origin.resolve() != folder.resolve() and suite.load:
+        suite = _with_request_size_of(origin, suite)
+        if "reference_rate_rps" not in overrides:
+            suite = _with_rate_of(origin, suite)
     if console:
-        for note in _notes(suite, sweep, reasons):
+        for note in _notes(suite, reasons):
             console.print(note, style="yellow", soft_wrap=True)
-    return sweep
+    return PreparedSweep(replace(suite, survey=_survey_of(folder)), folder, origin)
+
+
+def load_to_run(path_or_name: str, overrides: Overrides) -> tuple[Suite, list[str]]:
+    """Return what `load_possible` does. The suite of a result folder keeps its former defaults."""
+    return load_possible(path_or_name, overrides, restate)
 
 
 def _with_rate_of(origin: Path, suite: Suite) -> Suite:
@@ -102,47 +124,26 @@ def _with_rate_of(origin: Path, suite: Suite) -> Suite:
     return suite
 
 
-def _with_defaults_of(folder: Path, suite: Suite) -> Suite:
-    """Return the suite that continues a folder without repeating its runs."""
-    suite = replace(suite, survey=None)  # A new folder may be on other nodes.
-    with suppress(ValueError, OSError, TypeError):  # Whoever opens the folder reports it.
-        if (folder / store.RUNS_FILE).is_file():
-            stored = store.read_suite(folder)
-            revision = revision_of(int(stored.get("revision", 0))).continued_by(suite.revision)
-            suite = replace(suite, revision=revision)
-            # If no run has succeeded, the user may have repaired the cluster since.
-            if (suite.fills_cpu or "survey" in stored) and is_valid(store.all_runs(folder)).any():
-                return _with_survey_of(msgspec.convert(stored, Suite), suite)
-    return suite
+def _with_request_size_of(origin: Path, suite: Suite) -> Suite:
+    surveyed = replace(suite, survey=last_survey(origin)).surveyed_settings
+    return replace(suite, base=suite.base | surveyed)
 
 
-def _with_survey_of(stored: Suite, suite: Suite) -> Suite:
-    """Return a suite with the sizes, the pinning and the quota that a folder's runs have had."""
-    base = suite.base
-    if suite.lacks_request_size and "request_bytes" in stored.base:
-        base = {**base, "request_bytes": stored.base["request_bytes"]}
-    return replace(suite, survey=stored.survey, base=base, fills_cpu=stored.fills_cpu)
+def _survey_of(folder: Path) -> Survey | None:
+    """Return the survey of a folder that this code continues."""
+    with suppress(ResultsError):  # Whoever opens the folder reports it.
+        survey = last_survey(folder)
+        # If no run has succeeded, the user may have repaired the cluster since.
+        if survey and not store.other_code(folder) and is_valid(store.all_runs(folder)).any():
+            return survey
+    return None
 
 
-def _notes(asked: Suite, sweep: PreparedSweep, left_out: Sequence[str]) -> Iterator[str]:
-    suite = sweep.suite
+def _notes(suite: Suite, left_out: Sequence[str]) -> Iterator[str]:
     yield from (f"left out: {reason}" for reason in left_out)
     yield from (f"{key} {problem}" for key, problem in idle_axes(suite))
     if suite.searches_peaks:
         yield from _notes_on_searches(suite)
-    current = replace(suite, revision=asked.revision)
-    if suite != current and _defaults_of(suite) != _defaults_of(current):
-        yield (
-            f"{sweep.folder} keeps the defaults of the release that created it; "
-            "for the current defaults, choose a new folder with --out"
-        )
-
-
-def _defaults_of(suite: Suite) -> tuple[list[RunConfig], bool, bool]:
-    """Return what a suite's revision decides: points, equalized hosts and the reference rate."""
-    points = list(suite.points())
-    is_light = bool(suite.load) and suite.rules.prices_at_light_load
-    return points, any(map(has_real_hosts, points)) and Method.of(suite).is_fair, is_light
 
 
 def _notes_on_searches(suite: Suite) -> Iterator[str]:

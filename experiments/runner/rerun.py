@@ -92,6 +92,8 @@ def warn_of_other_hardware(
 ) -> None:
     """Check a sweep's origin and its own folder. `arguments` make `paxoscope` run the sweep."""
     for folder in dict.fromkeys(filter(None, [sweep.origin, sweep.folder])):
+        if folder == sweep.folder and store.other_code(folder):
+            continue  # It gets no further run.
         if change := hardware_change(folder, sweep.suite, address):
             console.print(Text(change.warning, "yellow"))
             console.print(Text(f"  {change.command(arguments)}"), soft_wrap=True)

@@ -10,14 +10,13 @@ from actors.systems import registry
 from experiments.runner.plan import Forecast, GridPlan, Plan, StagedPlan
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.search.equal_load import EqualLoadPlan
-from experiments.runner.search.peak_search import PeakPlan, copy_trials
+from experiments.runner.search.peak_search import PeakPlan, copy_trials, with_points
 from experiments.schema.rows import Run
 from experiments.schema.validity import OK
 from experiments.storage.answers import Answers
 from experiments.storage.placements import misplaced_ids, placed_runs, point_numbers
-from experiments.storage.run_placement import with_node_addresses
 from experiments.storage.store import ResultsWriter, StoredRuns
-from experiments.suite import RunSpec, Suite, expand, run_id_of, run_of
+from experiments.suite import RunSpec, Suite, expand, run_of
 from experiments.suite.run_config import RunConfig
 
 _log = logging.getLogger(__name__)
@@ -25,9 +24,17 @@ _log = logging.getLogger(__name__)
 
 def plan_of(suite: Suite, results: ResultsWriter) -> Plan:
     """Return the plan for all runs of a suite that are missing, failed or misplaced."""
+    ask_known_questions(suite, results)
     if suite.searches_peaks:
         return StagedPlan(suite, _search_and_measure(suite, results))
     return first_stage(suite, results)
+
+
+def ask_known_questions(suite: Suite, results: ResultsWriter) -> None:
+    """Record the questions of a suite, as far as its stored runs determine them."""
+    if suite.searches_peaks:
+        suite = with_points(suite, searches_of(suite, results.answers()).known_points())
+    results.ask(expand(suite))
 
 
 def first_stage(suite: Suite, stored: StoredRuns) -> Plan:
@@ -74,7 +81,8 @@ def _search_and_measure(suite: Suite, results: ResultsWriter) -> Iterator[Plan]:
         searches = searches_of(suite, results.answers())
         found = searches.suite_at_peaks()
         if not suite.is_tuned:  # Its trials are sweeps of their own, and it shows no price.
-            results.save_reference_rate(searches.reference_rate_rps)
+            results.decide(reference_rate_rps=searches.reference_rate_rps)
+        results.ask(expand(found))
         rest = _missing_runs(found, results, tried)
         missing = rest.ready()
         if copy_trials(found, missing, results):
@@ -113,7 +121,7 @@ def placed_runs_of(suite: Suite, stored: StoredRuns) -> pd.DataFrame:
     """Return the `placed_runs` at a suite's points. For a search, any point may be a trial."""
     if max(stored.node_counts().values(), default=0) <= 1:  # Simulations need not read the table.
         return pd.DataFrame()
-    placed = with_node_addresses(placed_runs(stored.table()), stored.folder)
+    placed = placed_runs(stored.table())
     if placed.empty or suite.searches_peaks or suite.is_tuned:
         return placed
     points = point_numbers(placed)
@@ -133,24 +141,12 @@ def finished_runs(run_ids: Iterable[str], results: StoredRuns) -> set[str]:
 
 
 def stored_ids(runs: Sequence[RunSpec], results: StoredRuns) -> dict[str, str]:
-    """Return the id under which each run is stored, by its run_id; "" if it is not stored.
-
-    The two differ for results of older versions. Their ids did not cover the contents of a user's
-    files, and covered regions as they were typed.
-    """
-    stored_id_of = {run_id: run_id for run_id in results.outcomes()}
-    if any(run.config.regions and run.run_id not in stored_id_of for run in runs):
-        # Compute the id that each stored run with regions would get from this version.
-        rows = results.rows().items()
-        with_regions = {run_id_of(row): stored_id for stored_id, row in rows if row["regions"]}
-        stored_id_of = with_regions | stored_id_of
-    ids = {}
-    for run in runs:
-        matching_ids = [
-            run_id for run_id in (run.run_id, *run.earlier_ids) if run_id in stored_id_of
-        ]
-        ids[run.run_id] = stored_id_of[matching_ids[0]] if matching_ids else ""
-    return ids
+    """Return the id of the stored run that stands for each run, by run_id; "" if none does."""
+    stored = results.outcomes()
+    return {
+        run.run_id: next((each for each in (run.run_id, run.full_length_id) if each in stored), "")
+        for run in runs
+    }
 
 
 def rows_of(runs: Sequence[RunSpec], results: StoredRuns) -> dict[str, Run]:

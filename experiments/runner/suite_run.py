@@ -28,17 +28,16 @@ from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.preparation import PreparedSweep
 from experiments.runner.progress.machine_pace import slowness
 from experiments.runner.progress.monitor import ProgressWriter
-from experiments.runner.progress.progress_display import ProgressDisplay, warn_of_other_version
+from experiments.runner.progress.progress_display import ProgressDisplay
 from experiments.runner.progress.state import CommandProgress
 from experiments.runner.progress.time_estimate import Pace
 from experiments.runner.suite_plan import first_stage, placed_runs_of, plan_of, rows_of, searches_of
 from experiments.runner.survey.suite_survey import run_to_survey, with_survey
 from experiments.runner.sweep import Backend, drive, has_changed_files
-from experiments.schema.rows import Run
+from experiments.schema.rows import Run, runs_in
 from experiments.schema.validity import OK, is_valid_run
 from experiments.signals import with_hint
-from experiments.storage import progress_file, store
-from experiments.storage.answers import Answers
+from experiments.storage import measuring_code, progress_file, store
 from experiments.storage.placements import MISPLACED, misplaced_ids
 from experiments.storage.store import RUNS_FILE, ResultsWriter
 from experiments.suite import RunSpec, Suite, expand
@@ -53,18 +52,18 @@ class FinishedSuite(NamedTuple):
     suite: Suite
     """The suite. If it searched for peaks, it has the settings that the searches have found."""
     folder: Path
-    stored: pd.DataFrame
-    """All rows of the folder as readers get them, including rows with other settings."""
+    runs: pd.DataFrame
+    """The suite's accepted runs, as readers get them."""
     rows: Mapping[str, Run]
-    """The row of each run of the suite, by the run_id that this version gives the run."""
+    """The row of each run of the suite, by the run_id that the suite gives the run."""
     is_complete: bool
     """False if runs are missing because the user's files changed during the sweep."""
 
-    @property
-    def runs(self) -> pd.DataFrame:
-        """The rows of the suite's runs, each run only once."""
-        run_ids = [row["run_id"] for row in self.rows.values()]
-        return store.distinct(self.stored[self.stored["run_id"].isin(run_ids)])
+    @classmethod
+    def stored_in(cls, folder: Path, suite: Suite) -> Self:
+        """Return a suite that another release has finished."""
+        runs = store.asked_runs(folder)
+        return cls(suite, folder, runs, {row["run_id"]: row for row in runs_in(runs)}, True)
 
     @property
     def has_succeeded(self) -> bool:
@@ -88,20 +87,20 @@ def run_suite(
     line of this process.
     """
     suite, folder = sweep.suite, sweep.folder
-    sweep.record_parent()
+    if not sweep.claim_folder(console, sweep.other_program()):
+        return FinishedSuite.stored_in(folder, suite)
     with Command(
         suite.name, folder, console, address=address, parallel=parallel, resume_with=command
     ) as runner:
         finished = runner.run(suite, folder)
     if not runner.has_run:
-        print_nothing_to_run(console, suite, finished.runs)
+        print_nothing_to_run(console, suite.name)
     return finished
 
 
-def print_nothing_to_run(console: Terminal, suite: Suite, runs: pd.DataFrame) -> None:
-    """Say that all runs were already stored, and warn if another version measured them."""
-    console.print_progress(f"{suite.name}: all runs are finished")
-    warn_of_other_version(console, runs)
+def print_nothing_to_run(console: Terminal, name: str) -> None:
+    """Say that all runs of a command were already stored."""
+    console.print_progress(f"{name}: all runs are finished")
 
 
 class Command:
@@ -113,8 +112,8 @@ class Command:
     `time_factor` scales the first estimate of the time, if the caller knows better. `is_tuning`
     omits the line per run, and keeps the dashboard from resuming the folder as a full sweep.
 
-    The folder is marked as unfinished from the first run on, until the command is left without an
-    error and without missing runs. From the first run on, it also awaits no job any more.
+    A suite's record says that it is unfinished from its first run until `finish`. From the first
+    run on, the folder also awaits no job any more.
     """
 
     def __init__(
@@ -129,6 +128,7 @@ class Command:
         time_factor: float = 1.0,
         is_tuning: bool = False,
     ) -> None:
+        measuring_code.require_unedited()
         self._name = name
         self._folder = folder
         self._console = console
@@ -148,7 +148,6 @@ class Command:
         self._monitor = ProgressWriter(folder, name, self._progress)
         self.has_run = False
         """Whether the command has started any run so far."""
-        self._is_complete = True
         self._with_own_files: set[RunConfig] = set()
         """The runs that must be repeated if the user's files change."""
         self._backends = Backends(
@@ -166,27 +165,29 @@ class Command:
 
     def __exit__(self, error: type[BaseException] | None, *_: object) -> None:
         with self._opened:
-            if error is None and self._is_complete:
-                self._mark_finished()
+            if error is None and not self.has_run:
+                # An earlier command may have been killed after its last run.
+                progress_file.ProgressFile(self._folder).remove()
             self._backends.close()
 
-    def _mark_finished(self) -> None:
-        # The folder must be marked as finished before the progress file is removed. Otherwise it
-        # would briefly look like the folder of an interrupted command.
-        progress_file.mark_finished(self._folder)
-        if not self.has_run:  # An earlier command may have been killed after its last run.
-            progress_file.ProgressFile(self._folder).remove()
+    def finish(self, results: ResultsWriter) -> None:
+        """Record that a suite has tried all its runs, unless the user's files have changed."""
+        if not any(map(has_changed_files, self._with_own_files)):
+            results.decide(unfinished="")
 
     def plan(self, suites: Mapping[Path, Suite]) -> None:
         """Count the missing runs of these suites, given by their folders, towards the progress."""
         for folder, suite in suites.items():
             with ResultsWriter(folder, suite) as results:
                 self._planned[folder] = first_stage(suite, results).forecast()
+                if self._planned[folder]:
+                    results.decide(unfinished="run")
 
     def run(
         self, suite: Suite, folder: Path, observers: Sequence[SweepObserver] = ()
     ) -> FinishedSuite:
         """Search the peaks of a suite if it asks for them, and run its missing runs."""
+        measuring_code.require_unedited()
         with ResultsWriter(folder, suite) as results:
             suite = self.surveyed(suite, results)
             plan = self.drive_until_placed_alike(
@@ -197,15 +198,9 @@ class Command:
             # If the user's files have changed meanwhile, no stored run matches.
             lacks_trials = suite.searches_peaks and searches_of(suite, results.answers()).ready()
             is_complete = not (lacks_trials or _lacks_runs(plan.suite, all_runs, rows))
-            self._is_complete &= is_complete
-            if suite.searches_peaks and is_complete:
-                run_ids = {row["run_id"] for row in rows.values()}
-                if suite.load:
-                    index = Answers(results.rows().values())
-                    results.mark_former_rates(index.former_rates(suite, run_ids))
-                results.settle(run_ids)
-            stored = store.all_runs(folder) if results.outcomes() else results.table()
-            return FinishedSuite(plan.suite, folder, stored, rows, is_complete)
+            if is_complete:
+                self.finish(results)
+            return FinishedSuite(plan.suite, folder, _accepted(rows, results), rows, is_complete)
 
     def drive(
         self, plan: Plan, results: ResultsWriter, observers: Sequence[SweepObserver] = ()
@@ -216,14 +211,13 @@ class Command:
         observers = [self._monitor, self._progress, self._display, *observers]
         with with_hint(partial(_resume_hint, plan.suite, results, self._resume_with, grid)):
             try:
-                drive(plan, partial(self._prepare, plan, results.folder), results, observers)
+                drive(plan, partial(self._prepare, plan, results), results, observers)
             except BaseException:
                 self._backends.close()  # Here, so that a second Ctrl-C also gets the hint.
                 raise
             if self._is_on_cluster:  # It is shared and may change, so each plan connects anew.
                 self._backends.close()
         self._planned.pop(results.folder, None)
-        self._is_complete &= not any(map(has_changed_files, self._with_own_files))
 
     def drive_until_placed_alike(
         self,
@@ -248,33 +242,32 @@ class Command:
         """Survey the nodes if a suite's searches need that, and store the result in its folder."""
         if (run := run_to_survey(suite)) is None:
             return suite
-        searches = searches_of(suite, results.answers()).searches
-        if all(search.stored.is_settled for search in searches) and not suite.lacks_request_size:
-            return suite  # A release without surveys has finished them.
         self._floor.note_runs(placed_runs_of(suite, results))
-        self._show(first_stage(suite, results), results.folder, "surveying the hardware")
+        self._show(first_stage(suite, results), results, "surveying the hardware")
         with with_hint(partial(_resume_hint, suite, results, self._resume_with, None)):
             surveyed = with_survey(suite, self._backends.open_live(run), run.config)
         results.save_suite(surveyed)
         print_survey(self._console, suite, surveyed)
-        self._show(first_stage(surveyed, results), results.folder)
+        self._show(first_stage(surveyed, results), results)
         self._console.print_progress(f"{self._name}: {self._progress.summary}")
         return surveyed
 
     def _prepare(
-        self, plan: Plan, folder: Path, ready: list[RunSpec]
+        self, plan: Plan, results: ResultsWriter, ready: list[RunSpec]
     ) -> tuple[Backend, list[RunSpec]]:
         """Show a plan's progress. Return the first backend that its ready runs need, with those."""
-        self._show(plan, folder)
+        self._show(plan, results)
         backend, runs = self._backends.open_next(ready)
         self._with_own_files.update(run.config for run in runs if run.config.own_files)
         return backend, runs
 
-    def _show(self, plan: Plan, folder: Path, activity: str = "") -> None:
+    def _show(self, plan: Plan, results: ResultsWriter, activity: str = "") -> None:
         """Start the progress bar and file with a plan, or continue them with it.
 
         The command's first line has the plan's estimate, or an `activity` that must precede that.
         """
+        folder = results.folder
+        results.decide(unfinished="tune" if self._is_tuning else "run")
         begins_planned_suite = self._planned.pop(folder, None) is not None
         later = chain.from_iterable(self._planned.values())
         self._progress.follow(plan, later, folder.relative_to(self._folder).as_posix())
@@ -283,7 +276,6 @@ class Command:
             summary, place = activity or self._progress.summary, describe_place(self._address)
             self._console.print_progress(f"{self._name}: {summary}, {place}")
             progress_file.forget_jobs(self._folder)
-            progress_file.mark_unfinished(self._folder, is_tuning=self._is_tuning)
             self._opened.enter_context(self._monitor)
             self._opened.enter_context(self._display)
         if begins_planned_suite:
@@ -298,6 +290,15 @@ def simulations_at_once(parallel: int | None, address: str | None) -> int:
     if find_cluster(address):  # The cores of a cluster are not known before it is connected.
         return parallel
     return min(parallel, available_cores())
+
+
+def _accepted(rows: Mapping[str, Run], results: ResultsWriter) -> pd.DataFrame:
+    """Return the accepted runs that stand for some stored ones."""
+    if not results.outcomes():
+        return results.table()
+    runs = store.read_runs(results.folder)
+    run_ids = {results.record.accepted_for(row["run_id"]) for row in rows.values()}
+    return runs[runs["run_id"].isin(run_ids)].reset_index(drop=True)
 
 
 def _lacks_runs(suite: Suite, all_runs: Sequence[RunSpec], rows: Mapping[str, Run]) -> bool:

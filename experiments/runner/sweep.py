@@ -35,9 +35,9 @@ from experiments.runner.observer import SweepObserver
 from experiments.runner.plan import GridPlan, Plan
 from experiments.runner.suite_plan import first_stage
 from experiments.schema.rows import Run, as_run
-from experiments.schema.validity import OK, is_valid_run
+from experiments.schema.validity import OK
 from experiments.signals import signals_deferred
-from experiments.storage import environment
+from experiments.storage import REVISION, environment
 from experiments.storage.store import (
     CONFIGURATION_COLUMNS,
     FIRST_COLUMNS,
@@ -46,10 +46,7 @@ from experiments.storage.store import (
     StoredRuns,
 )
 from experiments.suite import RunSpec, Suite
-from experiments.suite.revisions import REVISION
 from experiments.suite.run_config import RunConfig, digest_own_files
-
-is_valid = is_valid_run  # Programs written for release 0.1.0 import it from here.
 
 _FIELDS_STORED_AS_FILES = ("tables", "evidence")
 """The fields of a `RunResult` that are stored in files, and not as columns of its row."""
@@ -96,20 +93,14 @@ class Backend(AbstractContextManager["Backend"], Protocol):
         """
 
 
-def is_finished(row: Run | None) -> bool:
-    """Return whether a run with this row succeeded. It is kept for users of release 0.1.0."""
-    return row is not None and row["outcome"] == OK
-
-
 def pending_runs(suite: Suite, results: StoredRuns) -> list[RunSpec]:
     """Return the unfinished runs of a suite, as far as they are known."""
     return [forecast.run for forecast in first_stage(suite, results).forecast()]
 
 
 def missing_runs(suite: Suite, folder: Path) -> list[RunSpec]:
-    """Return the `pending_runs` of a folder that is not open. It is created if needed."""
-    with ResultsWriter(folder, suite) as results:
-        return pending_runs(suite, results)
+    """Return the `pending_runs` of a folder that is not open. This writes nothing."""
+    return pending_runs(suite, StoredRuns(folder, suite).load())
 
 
 def run_all(

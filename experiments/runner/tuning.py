@@ -41,7 +41,6 @@ from experiments.schema.validity import is_valid_run
 from experiments.storage.answers import Answers
 from experiments.storage.store import ResultsWriter
 from experiments.suite import RunSpec, Suite, repeats
-from experiments.suite.derived import FOLLOWERS
 from experiments.suite.run_config import RunConfig, Value
 
 SEED = 1
@@ -121,7 +120,6 @@ class TuningPlan(StagedPlan):
         self._results = results
         self._is_resumed = bool(results.outcomes())
         self._on_trial = on_trial
-        self._run_ids: set[str] = set()
         self._unchosen = [search.trials_max for search in searches]
 
     def forecast(self) -> list[Forecast]:
@@ -153,7 +151,6 @@ class TuningPlan(StagedPlan):
                     sampler.learn(trial)
                     search.trials.append(trial)
                     self._on_trial(search)
-        self._results.settle(self._run_ids)
 
     def _at_given_loads(self, suite: Suite, choices: Sequence[dict[str, Value]]) -> _Round:
         points = [_point_with(suite, settings) for settings in choices]
@@ -165,16 +162,12 @@ class TuningPlan(StagedPlan):
         sweep = _rate_search(suite, settings)
         yield plan_of(sweep, self._results)
         loads = sorted(at_peaks(sweep, self._results).points(), key=attrgetter("arrival_rate_rps"))
-        # An earlier sweep in this folder may have replaced some of these rates.
-        run_ids = (run.run_id for load in loads for run in repeats(suite, load))
-        self._results.mark_former_rates(dict.fromkeys(run_ids, 0.0))
         curve = Curve(self._medians(suite, loads))
         met = curve.within(suite.p99_ms_max).met
         return [met] if met else curve.sustained[:1] or summarise([[]])
 
     def _medians(self, suite: Suite, points: Sequence[RunConfig]) -> Sequence[Point]:
         rows_by_point = [rows_of(repeats(suite, point), self._results) for point in points]
-        self._run_ids.update(row["run_id"] for rows in rows_by_point for row in rows.values())
         return summarise([list(filter(is_valid_run, rows.values())) for rows in rows_by_point])
 
 
@@ -198,10 +191,9 @@ def _with_dissemination_axes(suite: Suite) -> Suite:
     """
     if not find_protocol(next(suite.points()).protocol).orders_ids:
         return suite
+    if "dissemination_window" in suite.axes:
+        return suite
     renamed = {"window": "dissemination_window"}
-    # A search from before the batch settings had followers continues with the axes that it had.
-    renamed |= {key: new for key, new in FOLLOWERS.items() if new not in suite.rules.derived}
-    renamed = {key: new for key, new in renamed.items() if new not in suite.axes}
     axes = {renamed.get(key, key): values for key, values in suite.axes.items()}
     return replace(suite, axes=axes)
 

@@ -6,7 +6,7 @@ import numpy as np
 import pandas as pd
 from numpy.typing import NDArray
 
-from experiments.suite.defaults import defaults_ever
+from experiments.suite.defaults import default_settings
 from experiments.suite.derived import DERIVED, SOURCES, derived_defaults
 from experiments.suite.links import DOWNLINK, UPLINK
 from experiments.suite.run_config import PLANNABLE, RunConfig
@@ -73,8 +73,8 @@ def has_derived_default(table: pd.DataFrame, key: str) -> NDArray[np.bool_]:
 
 
 def is_default(value: object, key: str, implied: Mapping[str, object]) -> bool:
-    """Return whether a value is the `implied` one or, without one, any release's default."""
-    return value == implied[key] if key in implied else value in defaults_ever(key)
+    """Return whether a value is the `implied` one or, without one, the global default."""
+    return value == implied.get(key, default_settings()[key])
 
 
 def has_symmetric_links(table: pd.DataFrame) -> bool:

@@ -2,8 +2,7 @@
 
 A user asks about a *point*, such as S-Paxos on five hosts. Paxoscope turns that into *questions*:
 what is its peak, and what is its latency at 200 requests/s? To answer one, it chooses clients,
-windows, timeouts and a length. These choices are part of the answer, not of the question, so a run
-remains an answer when a later release would choose differently.
+windows, timeouts and a length. These choices are part of the answer, not of the question.
 """
 
 from collections.abc import Iterable
@@ -48,6 +47,11 @@ class Question(NamedTuple):
     def of_row(cls, row: Run) -> Self:
         """Return the question that a stored run answers."""
         return cls.of(stored_config(row))
+
+
+def attempt_of(config: RunConfig) -> RunConfig:
+    """Return the settings that the repeats of one *attempt* at a question share."""
+    return with_defaults(config, [*VARYING_IN_REPEATS, "planned"])
 
 
 def stored_config(row: Run) -> RunConfig:

@@ -16,6 +16,10 @@ if TYPE_CHECKING:  # pandas is slow to import, and `paxoscope list` needs this m
     import pandas as pd
 
 
+IN_LAST_SUITE = "in_last_suite"
+"""The column that readers add to runs: whether a run answers a question of the last suite."""
+
+
 class _Measures(TypedDict):
     """The columns of `MEASURES`. A point has their medians."""
 
@@ -108,6 +112,7 @@ class Run(RunOrPoint):
     seed: int
     repeat: int
     former_rate: float
+    in_last_suite: NotRequired[bool]
     outcome: str
     safety: str
     service_ms_p95: float

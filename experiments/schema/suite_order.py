@@ -14,7 +14,6 @@ import pandas as pd
 
 from experiments.schema.points import CHOSEN, FOLDER
 from experiments.suite.definition import PERCENTILE_COLUMNS
-from experiments.suite.revisions import revision_of
 from experiments.suite.run_config import RunConfig
 
 _ORDER = "suite_order"
@@ -38,11 +37,9 @@ class _Listed(msgspec.Struct):
     measure: str = ""
     percentile: str = ""
     load: str = ""
-    reference_rate_rps: float = 0.0
     p99_limit_ms: float = 0.0
     fills_link: bool = False
     fills_cpu: bool = False
-    revision: int = 0
 
 
 class Named(NamedTuple):
@@ -55,15 +52,12 @@ class Named(NamedTuple):
     first_rate_rps: float = 0.0
     """The first request rate that the suite gives, or 0."""
     load: str = ""
-    preferred_rate_rps: float = 0.0
-    """The suite's `reference_rate_rps`."""
     fills_link: bool = False
     gives_rates: bool = False
     """Whether the suite gives a request rate, in any of its cases, and searches no others."""
     p99_limit_ms: float = 0.0
     stored_rate_rps: float = 0.0
     """The reference rate that the runner has chosen for the folder, or 0."""
-    prices_at_light_load: bool = False
     fills_cpu: bool = False
 
     @property
@@ -80,13 +74,12 @@ def remember(table: pd.DataFrame, suite: Mapping[str, Any], stored_rate_rps: flo
     if order:
         table.attrs[_ORDER] = tuple(order)
     shown = listed.subject, listed.measure, listed.percentile
-    loads = _first_rate_rps(listed), listed.load, listed.reference_rate_rps
+    loads = _first_rate_rps(listed), listed.load
     of_cases = (case.get("arrival_rate_rps") for case in listed.cases.values())
     gives_rates = any([_first_rate_rps(listed), *of_cases]) and not listed.p99_limit_ms
     named = Named(tuple(listed.axes), *shown, *loads, listed.fills_link, gives_rates)
-    is_light = revision_of(listed.revision).prices_at_light_load
-    named = named._replace(stored_rate_rps=stored_rate_rps, prices_at_light_load=is_light)
-    _attach(table, named._replace(p99_limit_ms=listed.p99_limit_ms, fills_cpu=listed.fills_cpu))
+    named = named._replace(stored_rate_rps=stored_rate_rps, p99_limit_ms=listed.p99_limit_ms)
+    _attach(table, named._replace(fills_cpu=listed.fills_cpu))
 
 
 def _attach(table: pd.DataFrame, named: Named) -> None:

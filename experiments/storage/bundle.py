@@ -29,17 +29,17 @@ from experiments.errors import InputError
 from experiments.storage import bundled_software, presentations, store
 from experiments.storage.atomic_files import is_inside, replace_file
 from experiments.storage.generated_files import Output
+from experiments.storage.importer.records import SETTLED_FILE
 from experiments.storage.journal import JOURNAL_FILE
+from experiments.storage.record import RECORD_FILE, with_edited_content
 from experiments.storage.redaction import Redaction
 from experiments.storage.reproduction_files import COMMANDS, MESSAGES, OPTIONS_FILE, SCORECARD
-from experiments.storage.settled import SETTLED_FILE
 from experiments.storage.store import RUNS_FILE, SUITE_FILE
 from experiments.storage.table_files import digest, encode, parse, read_file
-from experiments.suite.revisions import SUITE_DIGEST
 
 MANIFEST = "MANIFEST.sha256"
 _TOP_LEVEL_FILES = (SCORECARD, COMMANDS, OPTIONS_FILE)
-_SIDE_FILES = (presentations.FILE, SETTLED_FILE, "record.json", "advice.json")
+_SIDE_FILES = (presentations.FILE, SETTLED_FILE, RECORD_FILE, "advice.json")
 """The optional files of a result folder that readers need."""
 _ENVIRONMENT_COLUMNS = ("commit", "os", "cpu_model", "cores", "memory_bytes", "backend", "profile")
 
@@ -167,8 +167,12 @@ def _redacted(files: Files, redaction: Redaction) -> Files:
     new_digests: dict[str, str] = {}
     for name in names:
         content = _decode(name, files[name])
-        if isinstance(content, str):
-            redacted[name] = _with_suite_digest(redaction.text(content), content).encode()
+        if Path(name).name == RECORD_FILE:
+            redacted[name] = with_edited_content(files[name], redaction.text)
+        elif isinstance(content, str):
+            text = redaction.text(content)
+            is_suite = Path(name).name == SUITE_FILE
+            redacted[name] = (store.with_new_digest(text) if is_suite else text).encode()
         elif content is not None:
             table = _with_digests(redaction.table(content), new_digests)
             if table is not content:
@@ -185,12 +189,6 @@ def _decode(name: str, content: bytes) -> str | pa.Table | None:
         with suppress(UnicodeDecodeError):
             return content.decode()
     return None
-
-
-def _with_suite_digest(text: str, original: str) -> str:
-    """Return a redacted text. If it is a changed suite, its last line gets the new digest."""
-    suite, prefix, _ = text.rpartition(SUITE_DIGEST)
-    return f"{suite}{prefix}{digest(suite.encode())}\n" if prefix and text != original else text
 
 
 def _with_digests(table: pa.Table, new_digests: Mapping[str, str]) -> pa.Table:

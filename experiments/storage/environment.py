@@ -7,7 +7,6 @@ from importlib import metadata
 from pathlib import Path
 
 import msgspec
-import pandas as pd
 import psutil
 from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
@@ -37,13 +36,6 @@ def describe() -> dict[str, str | int]:
         "os": platform.platform(),
         "commit": commit(),
     }
-
-
-def is_other_version(runs: pd.DataFrame) -> bool:
-    """Return whether every run in a table was made by another version or commit than this one."""
-    current = {"paxoscope_version": __version__, "commit": commit()}
-    differs = (runs[list(current)] != list(current.values())).any(axis=1)
-    return bool(differs.all())
 
 
 def copy_code(folder: Path, root: Path = ROOT) -> None:

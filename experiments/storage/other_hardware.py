@@ -6,22 +6,19 @@ one kind of hardware count, and no point, curve or ratio mixes two. The other ru
 Hardware is what the hosts had, not which nodes they were: an equal replacement changes nothing.
 """
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 
 import pandas as pd
 
 from actors.faults import schedule
 from actors.notation.formatting import listed
-from experiments.metrics.bottlenecks.host_resources import OF_THE_MODEL
 from experiments.schema.peak_roles import without_lower_loads
+from experiments.schema.real_hosts import on_real_hosts
 from experiments.schema.validity import OTHER_HARDWARE, is_valid
-from experiments.storage.answers import found_by_searches
 from experiments.storage.placements import misplaced_ids, placed_runs, point_numbers
 
 _MEASURED = ["link_mbit_s", "own_node", "host_cores", "host_cpu_id", "cpu_model", "machines"]
-
-Selector = Callable[[pd.DataFrame], "pd.Series[bool]"]
 
 
 class _Feature(NamedTuple):
@@ -34,12 +31,13 @@ class _Feature(NamedTuple):
     difference: str = "{} instead of {}"
 
 
-def invalidate_other_hardware(runs: pd.DataFrame, is_of_last_suite: Selector) -> pd.DataFrame:
+def invalidate_other_hardware(runs: pd.DataFrame, answer_ids: Collection[str]) -> pd.DataFrame:
     """Return runs whose outcome begins with `OTHER_HARDWARE` unless they ran on the main one.
 
-    The main hardware has measured the most of the last suite. Of equals, it is the earliest.
+    The main hardware has measured the most of the last suite's accepted runs, `answer_ids`. Of
+    equals, it is the earliest.
     """
-    real = _on_real_hosts(runs)
+    real = runs[is_valid(runs) & on_real_hosts(runs)]
     if len(real[_MEASURED].drop_duplicates()) < 2:
         return runs
     real = real[~real["run_id"].isin(misplaced_ids(placed_runs(real)))]  # They will be repeated.
@@ -47,15 +45,10 @@ def invalidate_other_hardware(runs: pd.DataFrame, is_of_last_suite: Selector) ->
     real = real.assign(limit_faults=real["faults"].where(real["faults"].map(_sets_limits), ""))
     features = list(_features(real))
     kinds = real.groupby([each.texts for each in features], dropna=False).ngroup()
-    main_first = real.loc[_main_first(real, kinds, runs.loc[is_of_last_suite(runs), "run_id"])]
+    main_first = real.loc[_main_first(real, kinds, answer_ids)]
     differences = pd.concat([_differences(each, main_first) for each in features])
     outcomes = differences.groupby(level=0).agg(lambda texts: OTHER_HARDWARE + listed(texts))
     return runs.assign(outcome=outcomes.reindex(runs.index).fillna(runs["outcome"]).astype(str))
-
-
-def _on_real_hosts(runs: pd.DataFrame) -> pd.DataFrame:
-    on_ray = runs[is_valid(runs) & (runs["backend"] != "simulation")]
-    return on_ray[~on_ray[list(OF_THE_MODEL)].any(axis=1)]
 
 
 def _sets_limits(faults: str) -> bool:
@@ -84,11 +77,11 @@ def _links(rate_mbit_s: float) -> str:
 
 
 def _main_first(
-    runs: pd.DataFrame, kinds: "pd.Series[int]", last_ids: "pd.Series[str]"
+    runs: pd.DataFrame, kinds: "pd.Series[int]", answer_ids: Collection[str]
 ) -> "pd.Index[int]":
     """Return the index of the runs, ordered by how much their kind of hardware has measured."""
     points = point_numbers(runs)
-    results = found_by_searches(runs[runs["run_id"].isin(last_ids)])
+    results = runs[runs["run_id"].isin(answer_ids)]
 
     def count_points(rows: pd.DataFrame) -> "pd.Series[int]":
         return points.where(runs["run_id"].isin(rows["run_id"])).groupby(kinds).transform("nunique")

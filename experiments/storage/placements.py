@@ -8,9 +8,8 @@ a comparable run did not.
 import pandas as pd
 
 from experiments.schema.points import POINT, varying
-from experiments.schema.rows import runs_in
+from experiments.schema.real_hosts import on_real_hosts
 from experiments.schema.validity import is_valid
-from experiments.suite.run_config import config_of
 
 MISPLACED = "its hosts shared Ray nodes, while the hosts of another repeat did not"
 """The outcome that readers see for a misplaced repeat. Its stored row is unchanged."""
@@ -24,8 +23,7 @@ def placed_runs(runs: pd.DataFrame) -> pd.DataFrame:
     """Return the valid runs with unmodelled hosts on Ray; none unless a run used several nodes."""
     if not (runs["nodes"] > 1).any():
         return runs.iloc[:0]
-    on_ray = runs[is_valid(runs) & (runs["nodes"] > 0)]
-    return on_ray.loc[[not config_of(run).is_modelled for run in runs_in(on_ray)]]
+    return runs[is_valid(runs) & (runs["nodes"] > 0) & on_real_hosts(runs)]
 
 
 def are_hosts_apart(runs: pd.DataFrame) -> "pd.Series[bool]":

@@ -4,9 +4,7 @@ A command has one progress file, even if it runs several suites into folders bel
 `experiments.runner.progress.monitor` writes it about twice a second. The dashboard reads it, also
 on another machine that sees the same files.
 
-A second, empty file marks the folder from the first run until the command has tried all its runs.
-It stays if the command is interrupted, killed or fails. A third file names the Ray jobs that fill
-the folder, until a local command takes it over.
+A second file names the Ray jobs that fill the folder, until a local command takes it over.
 """
 
 import time
@@ -19,15 +17,13 @@ from msgspec import Struct
 from actors.faults.schedule import EventRow
 from actors.notation.text_files import SIDE_FILE
 from experiments.storage.atomic_files import replace_file
-from experiments.storage.completeness import PROGRESS_FILE, UNFINISHED_FILE
 from experiments.storage.run_placement import Placement
 from experiments.suite.run_config import RunConfig
 
+PROGRESS_FILE = "progress.json"
+
 JOB_FILE = ".job.json"
 """See `experiments.jobs.job_file`."""
-
-_TUNING_MARK = b"tune"
-"""The content of `UNFINISHED_FILE` for `paxoscope tune`. Other commands leave the file empty."""
 
 STALE_AFTER_S = 5.0
 """A sweep whose file is older than this was killed."""
@@ -155,27 +151,6 @@ def forget_jobs(folder: Path) -> None:
     """Record that a local command fills a folder, which awaits no job. Errors are ignored."""
     with suppress(OSError):
         (folder / JOB_FILE).unlink()
-
-
-def mark_unfinished(folder: Path, *, is_tuning: bool = False) -> None:
-    """Record that the command of a folder has runs to do. Errors are ignored."""
-    with suppress(OSError):
-        replace_file(folder / UNFINISHED_FILE, _TUNING_MARK if is_tuning else b"")
-
-
-def has_unfinished_tuning(folder: Path) -> bool:
-    """Return whether `paxoscope tune` has marked a folder as unfinished."""
-    mark = folder / UNFINISHED_FILE
-    try:
-        return mark.is_file() and mark.read_bytes() == _TUNING_MARK
-    except OSError:
-        return False
-
-
-def mark_finished(folder: Path) -> None:
-    """Record that the command of a folder has tried all its runs. Errors are ignored."""
-    with suppress(OSError):
-        (folder / UNFINISHED_FILE).unlink()
 
 
 def write(folder: Path, progress: Progress) -> None:

@@ -6,7 +6,7 @@ suite of experiments, and a *scorecard* with the verdict on each claim that thes
 
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import Any, Literal, NotRequired, TypedDict
+from typing import Literal, NotRequired, TypedDict
 
 import msgspec
 import pandas as pd
@@ -15,13 +15,12 @@ from actors.notation.text_files import SIDE_FILE
 from experiments.storage import store
 from experiments.storage.atomic_files import replace_file
 from experiments.storage.claim_evidence import Evidence
-from experiments.storage.completeness import REPRODUCTION_MARK
 from experiments.storage.side_files import read_json
 from experiments.storage.table_files import ResultsError
 
 SCORECARD = "scorecard.json"
 COMMANDS = "commands.txt"
-OPTIONS_FILE = REPRODUCTION_MARK
+OPTIONS_FILE = store.REPRODUCTION_MARK
 MESSAGES = "messages"
 
 Verdict = Literal[
@@ -89,31 +88,5 @@ def write_scores(folder: Path, scores: Sequence[Score]) -> None:
 
 
 def runs_of_suite(folder: Path) -> pd.DataFrame:
-    """Return the runs of one suite of a reproduction, as it was run last. Raises ResultsError.
-
-    A folder that an earlier release began may also hold runs of another length, without cases, or
-    with fixed clients in place of a search. These count only until today's suite has a run.
-    """
-    runs = store.read_runs(folder)
-    try:
-        suite = store.read_suite(folder)
-    except ResultsError:
-        return runs
-    current = runs
-    if suite.get("peak"):  # Keep the runs of searches for the peak, and those with faults.
-        current = current[(current["tuned"] != "") | (current["faults"] != "")]
-    if suite.get("cases"):
-        current = current[current["case"] != ""]
-    for key in ("warmup_s", "duration_s"):
-        if _is_common_setting(suite, key):
-            current = current[current[key] == suite["base"][key]]
-    if current.empty:
-        return runs
-    return current.reset_index(drop=True)
-
-
-def _is_common_setting(suite: Mapping[str, Any], key: str) -> bool:
-    """Return whether a stored suite gives a setting one value for all its runs."""
-    is_varied = key in suite.get("axes", {})
-    is_varied |= any(key in case for case in suite.get("cases", {}).values())
-    return key in suite.get("base", {}) and not is_varied
+    """Return the runs of one suite of a reproduction, as it was run last. Raises ResultsError."""
+    return store.asked_runs(folder)

@@ -3,17 +3,15 @@
 import math
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
 import pandas as pd
 from msgspec import Struct
 
-from actors.cluster.layout import ID_DIGITS, Layout
 from experiments.schema.node_names import node_names
 from experiments.storage import store
-from experiments.storage.table_files import ResultsError, digests_of
+from experiments.storage.table_files import digests_of
 
 Row = Mapping[Any, Any]
 """A row of the table `placement`. pandas types its keys as Hashable."""
@@ -63,19 +61,6 @@ def read_placement(folder: str | Path, run_id: str) -> Placement | None:
     Simulations, failed runs and runs of earlier releases have none.
     """
     return to_placement(store.placement(folder, [run_id]).to_dict("records"))
-
-
-def with_node_addresses(runs: pd.DataFrame, folder: str | Path) -> pd.DataFrame:
-    """Return runs whose `layout` has addresses. Release 1.1 stored them only in `placement`."""
-    completed = {}
-    for run_id, text in runs.drop_duplicates("layout")[["run_id", "layout"]].to_numpy():
-        layout = Layout.parse(text)
-        if layout.nodes and not layout.addresses:
-            with suppress(ResultsError):  # A job that continues a sweep has only its rows.
-                rows = store.placement(folder, [run_id]).to_dict("records")
-                addresses = {row["node_id"][-ID_DIGITS:]: row["address"] for row in rows}
-                completed[text] = str(layout.with_addresses(addresses))
-    return runs.assign(layout=runs["layout"].replace(completed))
 
 
 def to_placement(rows: Iterable[Row]) -> Placement | None:

@@ -3,7 +3,7 @@
     suite.toml                   the suite as last run, overrides included
     protocols.json               labels, colours and papers of a user's protocols, if they have any
     notes.json                   the user's title and note, and the sweep that this one reruns
-    settled.json                 a search's reference rate, and its runs that stay as they are
+    record.json                  the code that began the folder, and which runs count
     runs.parquet                 one row for each run
     timeline/<run_id>.parquet    requests by client actor and time bin
     latency/<run_id>.parquet     latency histograms by client actor, bin and bucket
@@ -17,7 +17,6 @@
     report.html, paper/          what `paxoscope report` and `paxoscope paper` write
     runs.journal                 the latest rows of a sweep, at most 1 in 9, until they are moved
     progress.json                the progress of a sweep; a stale one belongs to a killed sweep
-    .unfinished                  exists from the first run of a command until it has tried them all
 
 A run's tables are on disk before its row is written. So a run has a row and all its measurements,
 or none of them, even after a power cut. The row has the digest of each table, and a table
@@ -29,11 +28,10 @@ new rows to the *journal*, and merges them into runs.parquet from time to time. 
 both.
 """
 
-import math
 import os
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, suppress
-from functools import partial
+from functools import cached_property, partial
 from itertools import chain, zip_longest
 from pathlib import Path
 from typing import Any, Self
@@ -49,27 +47,36 @@ from experiments.metrics.bottlenecks.detection import with_bottlenecks
 from experiments.metrics.failover import without_rounding_errors
 from experiments.metrics.window_latency import PERCENTILES
 from experiments.schema import suite_order
-from experiments.schema.measures import DIAGNOSTICS, MEASURES
+from experiments.schema.measures import MEASURES
 from experiments.schema.peak_roles import TRIAL
-from experiments.schema.points import varying
-from experiments.schema.rows import Run, runs_in
-from experiments.schema.suite_membership import is_of_stored_suite, is_of_suite
-from experiments.schema.tables import TABLES, VERSION_COLUMNS
+from experiments.schema.questions import Question
+from experiments.schema.rows import IN_LAST_SUITE, Run, runs_in
+from experiments.schema.tables import TABLES
 from experiments.schema.validity import OK, is_valid
 from experiments.storage import journal, presentations
-from experiments.storage.answers import Answers, found_by_searches
+from experiments.storage.acceptance import Acceptance
+from experiments.storage.answers import Answers
 from experiments.storage.atomic_files import make_folder, replace_file, replace_files
-from experiments.storage.completeness import is_finished
 from experiments.storage.derived_costs import with_derived_costs
+from experiments.storage.importer import rows as earlier_rows
+from experiments.storage.importer.records import (
+    SETTLED_FILE,
+    UNFINISHED_FILE,
+    imported_record,
+    marked_state,
+)
+from experiments.storage.importer.revisions import REVISION, Revision, revision_of
+from experiments.storage.importer.suites import OLD_DIGEST_PREFIX, split_revision
 from experiments.storage.journal import JOURNAL_FILE, Journal, Row
 from experiments.storage.other_hardware import invalidate_other_hardware
 from experiments.storage.placements import invalidate_misplaced, misplaced_ids, placed_runs
-from experiments.storage.settled import (
-    NOTHING_SETTLED,
-    Settled,
-    of_earlier_release,
-    read_settled,
-    write_settled,
+from experiments.storage.record import (
+    RECORD_FILE,
+    Code,
+    Record,
+    Unfinished,
+    read_record,
+    write_record,
 )
 from experiments.storage.table_files import (
     ResultsError,
@@ -84,18 +91,7 @@ from experiments.storage.table_files import (
     table_path,
     to_pandas,
 )
-from experiments.suite import Suite
-from experiments.suite.revisions import (
-    BEFORE_ADDED,
-    FORMER_SOURCES,
-    RAFT_PROTOCOLS,
-    REVISION,
-    SUITE_DIGEST,
-    former_values,
-    revision_of,
-    unless_stated,
-    upgraded,
-)
+from experiments.suite import RunSpec, Suite
 from experiments.suite.run_config import RunConfig
 from experiments.suite.toml_text import read_toml
 
@@ -104,6 +100,9 @@ SUITE_FILE = "suite.toml"
 REPORT_FILE = "report.html"
 EVIDENCE_FOLDER = "unsafe"
 REPLACED_FOLDER = "replaced"
+
+REPRODUCTION_MARK = "kind.json"
+"""The file by which a folder is known as a reproduction, whose command runs its subfolders."""
 
 RESULTS_FORMAT = 2
 """Changes with the names of settings and columns. Other formats are refused."""
@@ -120,30 +119,10 @@ CONFIGURATION_COLUMNS = tuple(
 
 MACHINE_COLUMNS = ("nodes", "cpu_model", "cores", "memory_bytes", "os")
 
-_COLUMNS_OF_ALL_RELEASES = (
-    *FIRST_COLUMNS, *MACHINE_COLUMNS,
-    "capacity_rps", "bottleneck", "completed", "retried", "dropped", "rejected", "recovery_s",
-    "background_cpu_share", "wall_s", "results_format", "run_id", "started_at", "commit",
-)  # fmt: skip
-
-ADDED_COLUMNS = {
-    **{key: BEFORE_ADDED[key] for key in RunConfig.__struct_fields__ if key in BEFORE_ADDED},
-    **{key: math.nan for key in (*MEASURES, *DIAGNOSTICS) if key not in _COLUMNS_OF_ALL_RELEASES},
-    **dict.fromkeys(("checksums", "own_digests", "system_version"), ""),
-    **dict.fromkeys(("outage", "frequent_error", "undecided", "uneven_leaders"), ""),
-    "replicas_behind": "",
-    "machines": math.nan,
-    "clients_apart": math.nan,
-    "layout": "",
-    **dict.fromkeys(("xxhash_version", "version_mismatch"), ""),
-    "precision": 0.0,
-    "former_rate": 0.0,
-    "revision": 0,
-}
-"""Columns that older results of the same format may not have, with the values that they get."""
-
 RUNS_COLUMNS = (
-    *dict.fromkeys([*RunConfig.__struct_fields__, *_COLUMNS_OF_ALL_RELEASES, *MEASURES]),
+    *dict.fromkeys(
+        [*RunConfig.__struct_fields__, *earlier_rows.COLUMNS_OF_ALL_RELEASES, *MEASURES]
+    ),
 )
 """The columns of runs.parquet that readers need."""
 
@@ -156,7 +135,7 @@ _IGNORED_FILES = ("desktop.ini", "thumbs.db", "lost+found", "$recycle.bin", JOUR
 _CHECKSUM_COLUMNS = ("run_id", "checksums")
 """The columns of runs.parquet that are needed to find and to verify the tables of a run."""
 
-_SUITE_DIGEST_PREFIX = SUITE_DIGEST.encode()
+_SUITE_DIGEST_PREFIX = "# digest of the suite: "
 
 
 class FolderInUse(ResultsError):  # noqa: N818 # The world's state, not an error of the program.
@@ -178,72 +157,97 @@ def result_folder(path: str | Path) -> Path:
 
 
 def read_runs(folder: str | Path) -> pd.DataFrame:
-    """Return a row for each run that `distinct` keeps. Raise ResultsError if there are none."""
-    return distinct(all_runs(folder), folder)
+    """Return the accepted runs, with the column `IN_LAST_SUITE`. Raise ResultsError.
 
-
-def distinct(table: pd.DataFrame, folder: str | Path | None = None) -> pd.DataFrame:
-    """Return the runs that count, without those that other runs supersede or duplicate.
-
-    - A run may stop early, once its results are steady. A valid run with the same settings and a
-      fixed length supersedes it.
-    - In the simulator, the seed determines everything. So of valid runs with equal settings, only
-      the last one counts.
-    - A search for the peak throughput tries many settings. `found_by_searches` drops these steps.
-    - `load = "auto"` may have replaced a request rate, and marked its runs as `former_rate`.
-
-    A misplaced repeat stays, but counts as failed. A run on other hardware stays, but is invalid.
-    Give the `folder` if the table may have runs of its earlier suites.
+    A misplaced repeat counts as failed, and a run on other hardware as invalid. Invalid trials are
+    returned too, because they cast doubt on their peak.
     """
+    folder = result_folder(folder)
+    table = all_runs(folder)
+    record = record_of(folder, table)  # Read last, so that it covers all these rows.
     table = invalidate_misplaced(table)
-    table = invalidate_other_hardware(table, partial(is_of_last_suite, folder=folder))
-    if table["tuned"].any():  # This column names the settings that a search has chosen.
-        table = found_by_searches(table[~(table["former_rate"] > 0)])
-    length_settings = ["run_length", "dilation"]  # Dilation runs the hosts in slow motion.
-    first_seed = table["seed"] - table["repeat"]  # The seed grows by one with each repeat.
-    lengths_and_seeds = table[length_settings].assign(seed=first_seed).drop_duplicates()
-    if len(lengths_and_seeds) == 1:
-        return table  # No run can repeat another. This saves much time.
-    is_simulated = table["backend"] == "simulation"
-    has_fixed_length = table["run_length"] == "fixed"
-    is_valid_run = is_valid(table)
-
-    # Runs get the same id if they differ at most in their length. The number of a simulated repeat
-    # is ignored, because only its seed matters.
-    settings = [key for key in RunConfig.__struct_fields__ if key not in length_settings]
-    comparable = table.assign(repeat=table["repeat"].mask(is_simulated, 0))
-    experiment_id = comparable.groupby(varying(comparable, [*settings, "repeat"])).ngroup()
-
-    ids_with_fixed_run = experiment_id[has_fixed_length & is_valid_run]
-    is_superseded = ~has_fixed_length & experiment_id.isin(ids_with_fixed_run)
-    simulated_ids = experiment_id[is_simulated & is_valid_run & ~is_superseded]
-    earlier_duplicates = simulated_ids.index[simulated_ids.duplicated(keep="last")]
-    is_duplicate = table.index.isin(earlier_duplicates)
-    return table[~(is_superseded | is_duplicate)].reset_index(drop=True)
+    table = invalidate_other_hardware(table, record.asked - record.replaced.keys())
+    is_invalid_trial = (table["peak_role"] == TRIAL) & ~is_valid(table)
+    table = table[~table["run_id"].isin(record.replaced) | is_invalid_trial].reset_index(drop=True)
+    with suppress(ValueError):  # The runs can be read without their suite.
+        suite_order.remember(table, read_suite(folder), record.reference_rate_rps)
+    return table.assign(**{IN_LAST_SUITE: table["run_id"].isin(record.asked)})
 
 
-def settled_of(folder: Path, table: pd.DataFrame) -> Settled:
-    """Return a folder's record, or derive the one that it would have. `table` has all its runs."""
-    if settled := read_settled(folder):
-        return settled
-    if table["tuned"].any() and is_finished(folder):
-        with suppress(ValueError):  # Without a suite that can be read, nothing is known.
-            suite, answers = msgspec.convert(read_suite(folder), Suite), found_by_searches(table)
-            shown = answers[~(answers["former_rate"] > 0)]
-            of_suite = shown if suite.is_tuned else shown[is_of_suite(shown, suite)]
-            return of_earlier_release(suite, table, answers, of_suite)
-    return NOTHING_SETTLED
+def asked_runs(folder: str | Path) -> pd.DataFrame:
+    """Return the `read_runs` of the last suite, or all of them until that suite has a run."""
+    runs = read_runs(folder)
+    return runs[runs[IN_LAST_SUITE]].reset_index(drop=True) if runs[IN_LAST_SUITE].any() else runs
 
 
-def is_of_last_suite(table: pd.DataFrame, folder: str | Path | None) -> "pd.Series[bool]":
-    """Return, for each run of a folder, whether it has the settings of the suite that ran last.
+def stored_record(folder: Path) -> Record | None:
+    """Return a folder's intact record, unless a release without records has written there since."""
+    record = read_record(folder)
+    with suppress(OSError, ValueError):
+        last_lines = STORED_SUITE.read(folder / SUITE_FILE).splitlines()[-1:]
+        if any(line.startswith(OLD_DIGEST_PREFIX.encode()) for line in last_lines):
+            return record if record and not record.code.digest else None
+    return record
 
-    If there is no suite that can be read, this is true for all runs.
+
+def record_of(folder: Path, table: pd.DataFrame | None = None) -> Record:
+    """Return the record of a folder with runs, imported if need be. Raise ResultsError.
+
+    Pass its `all_runs` as `table`, if they are at hand.
     """
-    document = {}
+    table = all_runs(folder) if table is None else table
+    if record := stored_record(folder):
+        return record.in_effect(set(table["run_id"]))
+    suite, revision = None, None
+    with suppress(ValueError):  # The runs can be read without their suite.
+        document, revision = read_suite_file(folder)
+        suite = msgspec.convert(document, Suite)
+    return imported_record(folder, table, suite, revision or revision_of(REVISION))
+
+
+def files_without_record(
+    read: Callable[[str], bytes | None], names: Collection[str]
+) -> dict[str, bytes | None]:
+    """Return the files that `record_of` needs besides the rows, if a folder has no record.
+
+    `read` returns a file of the folder or None. `names` are the files of its command's folder.
+    """
+    mark = b"" if UNFINISHED_FILE in names else None
+    return {UNFINISHED_FILE: mark, SETTLED_FILE: read(SETTLED_FILE), SUITE_FILE: read(SUITE_FILE)}
+
+
+def unfinished_command(folder: Path) -> Unfinished:
+    """Return the command that is running in a result folder or has stopped early, or ""."""
+    if record := stored_record(folder):
+        return record.unfinished
     with suppress(ResultsError):
-        document = read_suite(folder) if folder is not None else {}
-    return is_of_stored_suite(table, document)
+        return record_of(folder).unfinished
+    return marked_state(folder)
+
+
+def is_finished(folder: Path) -> bool:
+    """Return whether the last command of a result folder has tried all its runs."""
+    return not unfinished_command(folder)
+
+
+def sweeps_in(folder: Path) -> list[Path]:
+    """Return a result folder, or those of a reproduction, as far as they have runs."""
+    pattern = f"*/{RUNS_FILE}" if os.path.isfile(folder / REPRODUCTION_MARK) else RUNS_FILE
+    return sorted(path.parent for path in folder.glob(pattern) if os.path.isfile(path))
+
+
+def code_of(folder: Path) -> Code:
+    """Return the code that began a result folder with runs. Raise ResultsError."""
+    return (stored_record(folder) or record_of(folder)).code
+
+
+def other_code(folder: Path) -> Code | None:
+    """Return the code that began a sweep or a reproduction, unless it is the installed code."""
+    for sweep in sweeps_in(folder):
+        code = code_of(sweep)
+        if code != Code.installed():
+            return code
+    return None
 
 
 def all_runs(folder: str | Path) -> pd.DataFrame:
@@ -256,36 +260,13 @@ def all_runs(folder: str | Path) -> pd.DataFrame:
     if "run_id" in table and set(table.get("results_format", [1])) != {RESULTS_FORMAT}:
         reason = "results of another version of Paxoscope; run the suite into a new folder"
         raise ResultsError(f"{folder}: {reason}")
-    table = _fill_added_columns(table)
+    table = earlier_rows.with_added_columns(table)
     _check_columns(table, RUNS_COLUMNS, path)
     if not table["run_id"].str.fullmatch("[A-Za-z0-9_-]+").all():  # It becomes a file's name.
         raise ResultsError(f"{path}: invalid run_id")
-    table = without_rounding_errors(_with_former_values(table))
+    table = without_rounding_errors(earlier_rows.with_former_values(table))
     presentations.load(folder)  # The labels and colours of the user's protocols.
-    table = with_bottlenecks(_in_normal_form(with_derived_costs(table, folder)))
-    with suppress(ValueError):  # The runs can be read without their suite.
-        settled = read_settled(folder) or NOTHING_SETTLED
-        suite_order.remember(table, read_suite(folder), settled.reference_rate_rps)
-    return table
-
-
-def _fill_added_columns(table: pd.DataFrame) -> pd.DataFrame:
-    """Return runs with the values of `ADDED_COLUMNS` wherever an earlier release stored none."""
-    missing = {key: value for key, value in ADDED_COLUMNS.items() if key not in table}
-    table = pd.concat([table, pd.DataFrame(missing, table.index)], axis=1)
-    # An earlier release may also have added rows to a table that has these columns.
-    return table.fillna({key: value for key, value in ADDED_COLUMNS.items() if pd.notna(value)})
-
-
-def _with_former_values(table: pd.DataFrame) -> pd.DataFrame:
-    """Return runs whose later settings describe how the release of each run behaved."""
-    for number in table["revision"].unique():
-        runs = table.loc[table["revision"] == number, list(FORMER_SOURCES)]
-        for key in revision_of(number).lacked:
-            former = [former_values(run)[key] for run in runs.to_dict("records")]
-            table.loc[runs.index, key] = former
-            table[key] = table[key].astype(type(former[0]))
-    return table
+    return with_bottlenecks(_in_normal_form(with_derived_costs(table, folder)))
 
 
 def _in_normal_form(table: pd.DataFrame) -> pd.DataFrame:
@@ -298,7 +279,7 @@ def _in_normal_form(table: pd.DataFrame) -> pd.DataFrame:
     """
     regions = {text: _normal_regions(text) for text in table["regions"].unique()}
     table = table.assign(
-        regions=table["regions"].map(regions), protocol_options=_current_options(table)
+        regions=table["regions"].map(regions), protocol_options=earlier_rows.options_today(table)
     )
     if not table["own_digests"].any():
         return table
@@ -310,21 +291,6 @@ def _in_normal_form(table: pd.DataFrame) -> pd.DataFrame:
     latest_version = digests.transform("nunique")
     names = "version " + version.astype(str) + " of " + latest_version.astype(str)
     return table.assign(own_files=names.where(version < latest_version, ""))
-
-
-def _current_options(table: pd.DataFrame) -> list[str]:
-    """Return the options of runs under today's names, where an earlier release had other ones.
-
-    Raft's default options have changed since revision 0, so its old runs get the former defaults
-    spelled out. But if the table has only old runs of Raft, their empty options stay empty.
-    Otherwise they would no longer match the runs of other protocols, whose options are empty.
-    """
-    of_raft = table.loc[table["protocol"].isin(RAFT_PROTOCOLS), "revision"].unique()
-    has_newer_raft = any(revision_of(number).has_random_elections for number in of_raft)
-    return [
-        revision_of(number).options_today(protocol, options) if has_newer_raft or options else ""
-        for protocol, options, number in table[["protocol", "protocol_options", "revision"]].values
-    ]
 
 
 def _normal_regions(text: str) -> str:
@@ -382,11 +348,8 @@ def measurements(
     if not tables:
         return pd.DataFrame(columns=["run_id", *TABLES[name]])
     table = to_pandas(pa.concat_tables(tables, promote_options="permissive"))
-    if name == "placement" and "soft_quota" not in table:  # Releases up to 1.1 lack it.
-        table["soft_quota"] = 0.0
-    if name == "placement":  # They also lack the versions.
-        for column in VERSION_COLUMNS.values():
-            table[column] = table[column].fillna("") if column in table else ""
+    if name == "placement":
+        table = earlier_rows.with_placement_columns(table)
     _check_columns(table, ["run_id", *TABLES[name]], folder / name)
     return table
 
@@ -416,28 +379,37 @@ def _check_columns(table: pd.DataFrame, columns: Iterable[str], where: Path) -> 
 
 
 def read_suite(folder: str | Path) -> dict[str, Any]:
-    """Return the suite of a folder as last run, or raise ResultsError.
+    """Return the suite of a folder as last run, with its `survey`. Raise ResultsError.
 
     It is a TOML document, without the settings that have their default.
     """
-    path = result_folder(folder) / SUITE_FILE
-    with reading(path):
-        content = STORED_SUITE.read(path)
-        text, prefix, stored_digest = content.rpartition(_SUITE_DIGEST_PREFIX)
-        if not prefix:  # Earlier releases wrote no digest.
-            text = content
-        elif stored_digest.decode().strip() != digest(text):
+    document, _ = read_suite_file(folder)
+    return document
+
+
+def read_suite_file(folder: str | Path) -> tuple[dict[str, Any], Revision | None]:
+    """Return the document of `read_suite`, and its revision if a release up to 1.2 stored it."""
+    folder = result_folder(folder)
+    with reading(folder / SUITE_FILE):
+        text = STORED_SUITE.read(folder / SUITE_FILE).decode()
+        if with_new_digest(text).strip() != text.strip():
             raise ValueError("damaged, or changed since the suite was run; run the suite again")
-        return upgraded(unless_stated(prefix.decode()) | read_toml(text.decode()))
+        document, revision = split_revision(text, read_toml(text))
+    if (record := read_record(folder)) and record.survey:
+        document["survey"] = msgspec.to_builtins(record.survey)
+    return document, revision
+
+
+def with_new_digest(text: str) -> str:
+    """Return the text of a suite file whose last line, if it is a digest, fits the lines above."""
+    prefix = _SUITE_DIGEST_PREFIX if _SUITE_DIGEST_PREFIX in text else OLD_DIGEST_PREFIX
+    above, found, _ = text.rpartition(prefix)
+    return f"{above}{prefix}{digest(above.encode())}\n" if found else text
 
 
 def encode_suite(suite: Suite) -> bytes:
-    """Return the file that `read_suite` reads: a suite with its revision and its digest."""
-    text = suite.to_toml()
-    if suite.revision == REVISION:  # `to_toml` leaves out the default.
-        text = f"revision = {REVISION}\n{text}"
-    content = text.encode()
-    return content + _SUITE_DIGEST_PREFIX + f"{digest(content)}\n".encode()
+    """Return the content of `SUITE_FILE`: what the user has asked for, and its digest."""
+    return with_new_digest(replace(suite, survey=None).to_toml() + _SUITE_DIGEST_PREFIX).encode()
 
 
 # --- Checksums of the tables of a run -----------------------------------------------------------
@@ -488,8 +460,8 @@ class StoredRuns:
         self._merged_table = pa.table({"run_id": pa.array([], pa.string())})  # runs.parquet.
         self._journal_rows: dict[str, Row] = {}  # The rows in the journal, by run_id.
         self._has_tables = False
-        self.settled = NOTHING_SETTLED
-        """The folder's record, which may be that of an earlier suite."""
+        self._stored_record: Record | None = None
+        """The record of a folder that has runs."""
 
     def load(self) -> Self:
         """Read the folder without locking it. Raise ResultsError if it holds something else."""
@@ -498,6 +470,11 @@ class StoredRuns:
             self._load_runs()
         return self
 
+    @property
+    def reference_rate_rps(self) -> float:
+        """The request rate at which the folder compares latency, or 0."""
+        return self._stored_record.reference_rate_rps if self._stored_record else 0.0
+
     def _refuse_user_files(self) -> None:
         is_result_folder = (self.folder / SUITE_FILE).is_file()
         if not is_result_folder and (user_file := _first_user_file(self.folder)):
@@ -505,7 +482,7 @@ class StoredRuns:
             raise ResultsError(f"{self.folder}: {reason}")
         has_runs = any((self.folder / name).exists() for name in (RUNS_FILE, *TABLES))
         has_only_suite = is_result_folder and not has_runs
-        if has_only_suite and _SUITE_DIGEST_PREFIX not in (self.folder / SUITE_FILE).read_bytes():
+        if has_only_suite and not _has_digest(self.folder / SUITE_FILE):
             reason = f"holds your own {SUITE_FILE}, which would be replaced"
             raise ResultsError(f"{self.folder}: {reason}; choose another folder")
 
@@ -518,7 +495,7 @@ class StoredRuns:
         if other_suites := set(table["suite"]) - {self._suite.name}:
             reason = f"holds results of the suite {other_suites.pop()}, not of {self._suite.name}"
             raise ResultsError(f"{self.folder}: {reason}; choose another folder")
-        self.settled = settled_of(self.folder, table)
+        self._stored_record = record_of(self.folder, table)
         # Confidence intervals depend on the precision that the suite asks for. So all rows get
         # the precision of the suite that is run last.
         self._merged_table = arrow(table.assign(precision=self._suite.precision))
@@ -543,7 +520,7 @@ class StoredRuns:
         rows = [row for row in runs_in(table) if row["run_id"] not in misplaced]
         if retries_trials:
             rows = [row for row in rows if row["outcome"] == OK or row["peak_role"] != TRIAL]
-        return Answers(rows, self.settled.continued_by(self._suite))
+        return Answers(rows, self.reference_rate_rps)
 
     def outcomes(self) -> dict[str, str]:
         """Return the outcome of each run that has one, by run_id."""
@@ -583,52 +560,101 @@ class StoredRuns:
         return damaged_paths
 
 
+def lock(folder: Path, opened: ExitStack) -> Journal:
+    """Lock a result folder until `opened` closes, and return its journal. Raise FolderInUse."""
+    try:
+        return opened.enter_context(Journal(folder))
+    except BlockingIOError as error:
+        raise FolderInUse(f"{folder}: another sweep is writing here") from error
+
+
 class ResultsWriter(StoredRuns):
     """The only writer of a result folder, as a context manager that holds the folder's lock.
 
-    Entering makes the folder if needed. Raises ResultsError if it is locked by another writer, or
-    holds something else. Everything raises OSError if the folder cannot be written.
+    `code` has measured the runs that it will get; by default, that is the installed code. Entering
+    makes the folder if needed. Raises ResultsError if it is locked by another writer, or holds
+    something else, such as runs of other code. Everything raises OSError if it cannot be written.
     """
 
-    def __init__(self, folder: str | Path, suite: Suite) -> None:
+    def __init__(self, folder: str | Path, suite: Suite, code: Code | None = None) -> None:
         super().__init__(folder, suite)
-        self._journal = Journal(self.folder)
+        self.record = Record.begun_by(code or Code.installed())
+        self._has_asked = False
+        """Whether the record has the questions of the current suite."""
         self._opened = ExitStack()
 
     def __enter__(self) -> Self:
         with ExitStack() as opened:
             make_folder(self.folder)
             self._refuse_user_files()
-            try:
-                opened.enter_context(self._journal)
-            except BlockingIOError as error:
-                raise FolderInUse(f"{self.folder}: another sweep is writing here") from error
+            self._journal = lock(self.folder, opened)
             self._prepare_folder()
             self._opened = opened.pop_all()
         return self
 
     def _prepare_folder(self) -> None:
-        """Load the runs that the folder has already, and write the files about the suite."""
+        """Load the runs that the folder has already, and write its record and its suite."""
         path = self.folder / RUNS_FILE
         has_new_precision = self._load_runs()
+        if stored := self._stored_record:
+            if not stored.code.is_same(self.record.code):
+                reason = f"holds runs of {stored.code.name}; choose another folder"
+                raise ResultsError(f"{self.folder}: {reason}")
+            self.record = stored
+            if not self._has_same_suite():  # Before the suite is replaced, in case of a crash.
+                self.record = replace(stored, unfinished="tune" if self._suite.is_tuned else "run")
+        elif begun := read_record(self.folder):
+            self.record = replace(self.record, unfinished=begun.unfinished)
         if path.is_file():
             if self._journal.is_empty and not has_new_precision:
                 self._journal.follow(path.read_bytes())  # Its rows will extend this table.
             else:  # The precision has changed, or a killed sweep has left rows in the journal.
                 self._merge(())
-        # A derived record rests on the stored suite, so it must be saved before that is replaced.
-        needs_record = self._suite.searches_peaks or self.settled.run_ids
-        if needs_record and read_settled(self.folder) is None:
-            write_settled(self.folder, self.settled)
+        self.record = replace(self.record, survey=self._suite.survey)
+        write_record(self.folder, self.record)
         self.save_suite(self._suite)
         for name in TABLES:
             make_folder(self.folder / name)
 
+    @property
+    def reference_rate_rps(self) -> float:
+        """The request rate at which the folder compares latency, or 0."""
+        return self.record.reference_rate_rps
+
+    def _has_same_suite(self) -> bool:
+        with suppress(OSError, ValueError):
+            return STORED_SUITE.read(self.folder / SUITE_FILE) == encode_suite(self._suite)
+        return False
+
     def save_suite(self, suite: Suite) -> None:
-        """Write the suite with its digest, and the labels of its protocols."""
-        self._suite = suite
+        """Write a suite, its survey and its labels. The next `ask` replaces all questions."""
+        self._suite, self._has_asked = suite, False
+        self.decide(survey=suite.survey)
         replace_file(self.folder / SUITE_FILE, encode_suite(suite))
         presentations.save(self.folder, _protocol_names(suite))
+
+    def decide(self, **fields: Any) -> None:
+        """Change some fields of the record, and write it if that makes a difference."""
+        record = replace(self.record, **fields)
+        if record != self.record:
+            write_record(self.folder, record)
+            self.record = record
+
+    def ask(self, runs: Collection[RunSpec]) -> None:
+        """Record that the suite asks the questions of these runs, which may be stored already."""
+        asked = set(self.record.asked if self._has_asked else ())
+        for run in runs:
+            asked.add(run.run_id)
+            if run.config.peak_role != TRIAL:
+                self._acceptance.reinstate(run.run_id)
+        for question in {Question.of(run.config) for run in runs}:
+            asked.update(self._acceptance.ids_at(question))
+        self._has_asked = True
+        self.decide(asked=frozenset(asked), replaced=dict(self._acceptance.replaced))
+
+    @cached_property
+    def _acceptance(self) -> Acceptance:
+        return Acceptance(self.rows().values(), self.record.replaced)
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
         with self._opened:
@@ -650,6 +676,8 @@ class ResultsWriter(StoredRuns):
             table = table.astype(columns).copy()  # As one block: pandas warns of many.
             table.insert(0, "run_id", row["run_id"])
             files[name] = encode(arrow(table))
+        if row["run_id"] not in self.record.asked:  # A search chooses one trial at a time.
+            self.decide(asked=self.record.asked | {row["run_id"]})
         self.copy_run(row, files)
 
     def save_evidence(self, run_id: str, files: Mapping[str, bytes]) -> None:
@@ -660,11 +688,14 @@ class ResultsWriter(StoredRuns):
             replace_file(folder / name, content)
 
     def copy_run(self, run: Run, files: Mapping[str, bytes]) -> None:
-        """Write the file of each of a run's `TABLES`, then its row, as `save_run` does."""
+        """Write the file of each of a run's `TABLES`, then what it replaces, and then its row."""
         paths = {table_path(self.folder, name, run["run_id"]): files[name] for name in files}
         self._keep_if_misplaced(run, paths)
         replace_files(paths, self.folder)
         row: Row = {**run, "checksums": checksums(files)}
+        self._acceptance.add(run)
+        if self._acceptance.replaced != self.record.replaced:
+            self.decide(replaced=dict(self._acceptance.replaced))
         # The journal may grow to an eighth of the table beyond `SMALL`. So a larger table is
         # rewritten less often, and the mean cost of saving a run stays constant.
         journal_rows_max = (self._merged_table.num_rows - SMALL) / 8
@@ -673,30 +704,6 @@ class ResultsWriter(StoredRuns):
             self._journal_rows[row["run_id"]] = row
         else:
             self._merge([row])
-
-    def mark_former_rates(self, marks: Mapping[str, float]) -> None:
-        """Set the column `former_rate` of some runs, by run_id. Unknown ids are ignored."""
-        stored = self._column("former_rate") if marks else {}
-        changed = {run_id for run_id, mark in stored.items() if marks.get(run_id, mark) != mark}
-        if changed:
-            rows = _upsert_rows(self._merged_table, self._journal_rows.values()).to_pylist()
-            rows = [row for row in rows if row["run_id"] in changed]
-            self._merge([row | {"former_rate": marks[row["run_id"]]} for row in rows])
-
-    def settle(self, run_ids: Collection[str]) -> None:
-        """Record that the suite's searches have ended with these runs; see `Settled`."""
-        table = self.table()
-        if run_ids and table["tuned"].any():
-            self._save_settled(self.settled.after(self._suite, table, run_ids))
-
-    def save_reference_rate(self, rate_rps: float) -> None:
-        """Tell readers at which rate to read the price; 0 if the suite does not choose it."""
-        self._save_settled(replace(self.settled, reference_rate_rps=rate_rps))
-
-    def _save_settled(self, settled: Settled) -> None:
-        if settled != self.settled:
-            self.settled = settled
-            write_settled(self.folder, settled)
 
     def _keep_if_misplaced(self, successor: Run, paths: Iterable[Path]) -> None:
         """Copy a misplaced run to `REPLACED_FOLDER`, before its successor overwrites it."""
@@ -729,8 +736,16 @@ def _protocol_names(suite: Suite) -> set[str]:
     return {str(name) for name in chain(names, suite.axes.get("protocol", ()))}
 
 
+def _has_digest(path: Path) -> bool:
+    """Return whether Paxoscope has written a suite file."""
+    with reading(path):
+        content = STORED_SUITE.read(path)
+    return any(each.encode() in content for each in (_SUITE_DIGEST_PREFIX, OLD_DIGEST_PREFIX))
+
+
 def _first_user_file(folder: Path) -> str:
     """Return the name of something in a folder that a user has put there, or ""."""
     names = sorted(path.name for path in folder.iterdir())
-    visible = (name for name in names if not name.startswith("."))
+    own = RECORD_FILE if read_record(folder) else ""  # It is written before the suite.
+    visible = (name for name in names if not name.startswith(".") and name != own)
     return next((name for name in visible if name.lower() not in _IGNORED_FILES), "")

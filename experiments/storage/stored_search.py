@@ -1,13 +1,12 @@
-"""Turns the stored runs of one search back into settings, whichever release chose them.
+"""Turns the stored runs of one search back into settings.
 
-The id of a run covers the settings that a search chose for it. The runner takes these settings
-from here, and not from its planner, so it finds the stored runs under their ids, and gives further
-repeats the same settings.
+The id of a run covers the settings that a search chose for it. The runner takes these settings from
+here, and not from its planner, so that further repeats get the same settings.
 """
 
 from collections.abc import Collection, Iterator
-from itertools import chain, compress
-from typing import NamedTuple, Self
+from itertools import compress
+from typing import NamedTuple
 
 from msgspec.structs import replace
 
@@ -17,7 +16,6 @@ from experiments.schema.rows import Run, cell
 from experiments.schema.validity import OK
 from experiments.storage.answers import Answers, Attempt
 from experiments.suite import Suite, run_of
-from experiments.suite.revisions import revision_of
 from experiments.suite.run_config import RunConfig, RunLength
 
 
@@ -33,10 +31,6 @@ class StoredAttempt(NamedTuple):
         """The `load` of its question."""
         return Question.of(self.config).load
 
-    def is_among(self, run_ids: Collection[str]) -> bool:
-        """Return whether any of its runs has one of these ids."""
-        return any(row["run_id"] in run_ids for row in self.rows)
-
 
 class StoredSearch:
     """What a folder has for one point of a suite.
@@ -51,30 +45,12 @@ class StoredSearch:
         self._suite = suite
         self._asked = asked
         self._answers = answers
-        self._settled = answers.settled
         # On Ray, a run passes the dilation that it has needed on to the runs that follow from it.
         self._dilations = {asked.dilation}
         self._trials = self._read_trials(asked.run_length if "run_length" in fixed else "fixed")
         self._attempts = {
             role: list(self._read(replace(asked, peak_role=role))) for role in (AT, *LOAD_SETTINGS)
         }
-
-    @classmethod
-    def find(cls, suite: Suite, asked: RunConfig, fixed: Collection[str], answers: Answers) -> Self:
-        """Return the stored search of a point. Prefer a settled one, even of an earlier release.
-
-        The `tuned` of an earlier release may lack settings that only later searches choose, or have
-        further ones. Its search still counts, unless it chose a setting that the user now gives.
-        """
-        todays = cls(suite, asked, fixed, answers)
-        for tuned, revision in () if todays.is_settled else answers.tuned_at_peaks:
-            keys = {*tuned.split()}
-            has_chosen_all = {*asked.tuned.split()} <= {*keys, *revision_of(revision).unsearched}
-            if tuned != asked.tuned and has_chosen_all and keys.isdisjoint(fixed):
-                earlier = cls(suite, replace(asked, tuned=tuned), fixed, answers)
-                if earlier.is_settled:
-                    return earlier
-        return todays
 
     @property
     def trials(self) -> list[tuple[RunConfig, Run]]:
@@ -88,12 +64,6 @@ class StoredSearch:
             if rows[0]["outcome"] == OK or config == self._trials[-1].config
         ]
 
-    @property
-    def is_settled(self) -> bool:
-        """Whether a finished command has confirmed the peak, so that the search has ended."""
-        peaks = self._attempts[AT]
-        return bool(self._trials) and any(each.is_among(self._settled.run_ids) for each in peaks)
-
     def attempts(self, role: str, load: float = 0) -> list[StoredAttempt]:
         """Return the attempts at one question, the oldest first."""
         return [attempt for attempt in self._attempts[role] if attempt.load == load]
@@ -101,22 +71,6 @@ class StoredSearch:
     def loads(self, role: str) -> set[float]:
         """Return the client counts, or the request rates, that have an attempt."""
         return {attempt.load for attempt in self._attempts[role]}
-
-    def final_loads(self, peak: RunConfig) -> tuple[float, ...]:
-        """Return the ascending loads of a peak, if the same suite has finished with that peak."""
-        rows = (row for each in self._attempts[AT] if each.config == peak for row in each.rows)
-        stored = (self._settled.loads_by_peak.get(row["run_id"]) for row in rows)
-        return next(filter(None, stored), ())
-
-    def is_precise(self, attempt: StoredAttempt) -> bool:
-        """Return whether an attempt is known to be long enough for a precision."""
-        return attempt.is_among(self._settled.precise_run_ids)
-
-    def has_new_runs(self, points: Collection[RunConfig]) -> bool:
-        """Return whether any of these points has a run that has succeeded, but is not settled."""
-        attempts = (each for each in chain(*self._attempts.values()) if each.config in points)
-        succeeded = (row for each in attempts for row in each.rows if row["outcome"] == OK)
-        return any(row["run_id"] not in self._settled.run_ids for row in succeeded)
 
     def _read_trials(self, run_length: RunLength) -> list[StoredAttempt]:
         trials = []
@@ -143,6 +97,6 @@ class StoredSearch:
         for dilation in sorted(self._dilations):
             config = replace(asked, **chosen, planned=row["planned"], dilation=dilation)
             run = run_of(self._suite, config, row["repeat"])
-            if row["run_id"] in (run.run_id, *run.earlier_ids):
+            if row["run_id"] in (run.run_id, run.full_length_id):
                 return config
         return None

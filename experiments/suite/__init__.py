@@ -17,7 +17,6 @@ if TYPE_CHECKING:
         describe_run,
         expand,
         repeats,
-        run_id_of,
         run_of,
     )
     from experiments.suite.measured_suites import SUITES_OF_PEAKS

@@ -8,12 +8,11 @@ from typing import Any
 import msgspec
 from msgspec.structs import asdict
 
-from experiments.suite.revisions import REVISION, revision_of
 from experiments.suite.run_config import IMPLIED, WINDOWS, RunConfig, implied
 
 
 @cache
-def default_settings(*names: str, revision: int = REVISION) -> Mapping[str, Any]:
+def default_settings(*names: str) -> Mapping[str, Any]:
     """Return the default of each setting, given the names of a profile, a workload and a disk.
 
     These three settings, `IMPLIED`, are presets: each changes the defaults of several others.
@@ -22,14 +21,13 @@ def default_settings(*names: str, revision: int = REVISION) -> Mapping[str, Any]
     Derived defaults are left out, because they depend on more than the presets.
     """
     chosen: dict[str, Any] = dict(zip(IMPLIED, names, strict=False))
-    config = RunConfig(**revision_of(revision).defaults)
+    config = RunConfig()
     with suppress(KeyError, ValueError):  # The name may be from another version.
         settings = asdict(config) | implied(chosen) | {"planned": " ".join(WINDOWS)}
         config = msgspec.convert(settings, RunConfig)
     return asdict(config)
 
 
-@cache
-def defaults_ever(key: str) -> frozenset[Any]:
-    """Return a setting's default in each revision, since one table may hold runs of several."""
-    return frozenset(default_settings(revision=number)[key] for number in range(REVISION + 1))
+def defaults_with(given: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return the `default_settings` for the presets among a point's given settings."""
+    return default_settings(*(str(given.get(key, "none")) for key in IMPLIED))

@@ -12,15 +12,15 @@ from typing import Annotated, Any, Literal, Self
 
 import msgspec
 import tomli_w
-from msgspec.structs import asdict, replace
+from msgspec.structs import replace
 
 from actors.cluster.links import Link
 from actors.notation.text_files import STORED_SUITE
 from actors.systems.registry import find_protocol, is_system
-from experiments.suite.derived import FOLLOWERS, SOURCES, derived_defaults, followers_of
+from experiments.suite.derived import DERIVED, FOLLOWERS, SOURCES, derived_defaults, followers_of
 from experiments.suite.links import with_tied_downlink
-from experiments.suite.revisions import REVISION, Revision, former_values, revision_of
 from experiments.suite.run_config import (
+    PLANNABLE,
     WINDOW_ERROR_MAX,
     RunConfig,
     RunLength,
@@ -84,7 +84,7 @@ def _with_derived_defaults(config: RunConfig, keys: Collection[str]) -> RunConfi
 def with_soft_quota(config: RunConfig, cores: float) -> RunConfig:
     """Return a point with a soft quota, unless its hosts are modelled or cannot have one."""
     limited = replace(config, soft_quota_cores=cores)
-    return limited if config.is_unmodelled and not any(conflicts(limited)) else config
+    return limited if config.has_real_hosts and not any(conflicts(limited)) else config
 
 
 class Survey(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
@@ -98,6 +98,8 @@ class Survey(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defau
     """The lowest rate of a host's link, as measured or else as its node states; 0 = unknown."""
     soft_quota_cores: Annotated[float, msgspec.Meta(ge=0)] = 0.0
     """The quota that `fills_cpu` gives to hosts; 0 = none."""
+    request_bytes: Annotated[int, msgspec.Meta(ge=0)] = 0
+    """The request size that `fills_link` uses; 0 = unknown."""
     failure: str = ""
     """Why the nodes or their links could not be surveyed."""
     links: tuple[Link, ...] = ()
@@ -139,10 +141,8 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """With `load = "auto"`, whether hosts get a soft quota if their CPUs need it to saturate."""
     p99_ms_max: float = math.inf
     """The highest p99 latency that `paxoscope tune` accepts."""
-    revision: int = REVISION
-    """The version of the defaults. Only suites in older result folders have an earlier one."""
     survey: Survey | None = None
-    """What the nodes allowed. Paxoscope writes it, and only its own result folder keeps it."""
+    """What the nodes allowed. Paxoscope keeps it in the folder's record; leave it out."""
     base: dict[str, Value] = {}
     """The settings of all runs."""
     axes: dict[str, list[Value]] = {}
@@ -162,11 +162,6 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
             raise ValueError("`pairing` must be in_turn with `peak`, `load` or `precision`")
 
     @property
-    def rules(self) -> Revision:
-        """The record of its `revision`, which fills in the settings that it leaves open."""
-        return revision_of(self.revision)
-
-    @property
     def searches_peaks(self) -> bool:
         """Whether it begins with a search for the peak throughput of each point."""
         return self.peak or self.load == AUTO
@@ -178,14 +173,21 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
     @property
     def lacks_request_size(self) -> bool:
-        """Whether it `fills_link`, and neither the user nor a survey has sized its requests."""
+        """Whether it `fills_link`, and leaves the request size to a survey."""
         is_given = any(self.values_of("request_bytes", case) for case in self.cases or [""])
         return self.fills_link and not is_given
 
     @property
+    def surveyed_settings(self) -> dict[str, Value]:
+        """The request size that its survey has chosen for `fills_link`, if any."""
+        if self.survey and self.survey.request_bytes and self.lacks_request_size:
+            return {"request_bytes": self.survey.request_bytes}
+        return {}
+
+    @property
     def quota_cores(self) -> float:
         """The default of `soft_quota_cores`, which its survey has chosen for `fills_cpu`."""
-        return self.survey.soft_quota_cores if self.survey else 0.0
+        return self.survey.soft_quota_cores if self.survey and self.fills_cpu else 0.0
 
     def values_of(self, key: str, case: str = "") -> list[Value]:
         """Return the values that the suite gives a setting in a case; none for the default."""
@@ -223,7 +225,7 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
     def varies_only_protocol(self) -> bool:
         """Return whether each point has a different protocol."""
-        default = [RunConfig(**self.rules.defaults).protocol]
+        default = [RunConfig().protocol]
         protocols = [self.values_of("protocol", case) or default for case in self.cases or [""]]
         return len(set(itertools.chain(*protocols))) == self.point_count
 
@@ -246,50 +248,46 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
     def described(self) -> Iterator[tuple[RunConfig, frozenset[str]]]:
         """Yield what `asked` does without `own_files`, so that no file of the user's is needed."""
+        surveyed = self.surveyed_settings
+        for case, given in self.given():
+            settings = surveyed | followers_of(given) | given
+            yield self._configure_point(case, settings), frozenset(settings)
+
+    def given(self) -> Iterator[tuple[str, dict[str, Value]]]:
+        """Yield each point's case, and the settings that the suite states for it."""
         cases = self.cases or {"": {}}  # A suite without cases has one that sets nothing.
         for case, settings_of_case in cases.items():
             axes = {key: self.axes[key] for key in self.axes if key not in settings_of_case}
             for values in itertools.product(*axes.values()):
-                settings = self.base | dict(zip(axes, values, strict=True)) | settings_of_case
-                settings = followers_of(settings, self.rules.derived) | settings
-                yield self._configure_point(case, settings), frozenset(settings)
+                yield case, self.base | dict(zip(axes, values, strict=True)) | settings_of_case
 
     def _configure_point(self, case: str, settings: dict[str, Value]) -> RunConfig:
         """Return the given settings of a point, with the defaults that apply in this suite."""
         # A name such as a `profile` implies other settings. Those that are given take precedence.
         stated = with_tied_downlink(implied(settings) | settings | {"case": case})
-        rules = self.rules
-        config = msgspec.convert({**rules.defaults, **stated}, RunConfig)
-        config = _with_derived_defaults(config, rules.derived - stated.keys())
+        config = _with_derived_defaults(msgspec.convert(stated, RunConfig), DERIVED - stated.keys())
         if self.quota_cores and "soft_quota_cores" not in stated:
             config = with_soft_quota(config, self.quota_cores)
 
         if "run_length" not in settings:
             config = replace(config, run_length=self._default_run_length(config, settings))
-        if self._is_planned(config):
+        if not self._is_searched(config):
             has_pool = config.arrival_rate_rps and not is_system(config.protocol)
-            keys = [key for key in rules.planned if has_pool or key != "clients"]
+            keys = [key for key in PLANNABLE if has_pool or key != "clients"]
             config = replace(config, planned=" ".join(key for key in keys if key not in settings))
 
-        # A suite of an older revision keeps the defaults that it had then.
-        options = rules.options(config.protocol, config.protocol_options)
-        config = replace(config, protocol_options=options)
-        if lacked := rules.lacked - stated.keys():
-            former = former_values(asdict(config))
-            config = replace(config, **{key: former[key] for key in lacked})
         return config
 
-    def _is_planned(self, config: RunConfig) -> bool:
-        """Return whether the planner, rather than a search, chooses what a point leaves unset."""
-        is_searched = self.searches_peaks and not config.faults
-        return bool(self.rules.planned) and not is_searched
+    def _is_searched(self, config: RunConfig) -> bool:
+        """Return whether a search, rather than the planner, chooses what a point leaves unset."""
+        return self.searches_peaks and not config.faults
 
     def _default_run_length(self, config: RunConfig, given: Collection[str]) -> RunLength:
         """Return when a run ends. Ending early adds an error, which a precision must allow."""
         if not can_end_early(config) or 0 < self.precision < 100 * WINDOW_ERROR_MAX:
             return "fixed"
         has_length = "warmup_s" in given or "duration_s" in given
-        if config.backend == "simulation" and self._is_planned(config) and not has_length:
+        if config.backend == "simulation" and not (self._is_searched(config) or has_length):
             return "until_steady"
         return "as_needed" if self.precision else "fixed"
 

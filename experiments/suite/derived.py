@@ -4,7 +4,7 @@ A modelled disk makes the log durable. Regions get clients in each of them, and 
 The batch size and delay apply to every protocol's request batches, also to disseminated ones.
 """
 
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any
 
@@ -43,7 +43,6 @@ def derived_defaults(settings: Mapping[Any, Any]) -> dict[str, Any]:
     return defaults
 
 
-def followers_of(settings: Mapping[Any, Any], derived: Collection[str] = DERIVED) -> dict[str, Any]:
-    """Return the values that some settings give to their `FOLLOWERS` among the `derived`."""
-    values = {follower: settings[key] for key, follower in FOLLOWERS.items() if key in settings}
-    return {follower: value for follower, value in values.items() if follower in derived}
+def followers_of(settings: Mapping[Any, Any]) -> dict[str, Any]:
+    """Return the values that some settings give to their `FOLLOWERS`."""
+    return {follower: settings[key] for key, follower in FOLLOWERS.items() if key in settings}

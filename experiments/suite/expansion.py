@@ -5,18 +5,15 @@ repeated.
 """
 
 import hashlib
-from collections.abc import Mapping
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 import msgspec
 from msgspec.structs import replace
 
 from actors.notation.formatting import format_value
-from actors.protocols.clients.regions import normal_form
 from actors.protocols.traits import Trait
 from experiments.suite.definition import Suite
-from experiments.suite.revisions import revision_of
-from experiments.suite.run_config import SEEDS, RunConfig, config_of, identity, settings_with
+from experiments.suite.run_config import SEEDS, RunConfig, identity, settings_with
 
 DEFAULT_POINT_KEYS = ("protocol", "replicas", "clients")
 """The settings that describe a run if its suite sweeps none."""
@@ -47,11 +44,8 @@ class RunSpec(NamedTuple):
     config: RunConfig
     """The settings, with the seed of this run."""
     repeat: int
-    earlier_ids: tuple[str, ...] = ()
-    """Other ids under which a stored run may stand for this one.
-
-    That run did not end early, and may also lack the digests of the user's files.
-    """
+    full_length_id: str = ""
+    """The id of the same run with a fixed length, which may stand for this one."""
     has_final_windows: bool = False
     """Whether its planned windows are already chosen, so that it needs no pilots."""
     walk: WalkStart | None = None
@@ -84,26 +78,13 @@ def repeats(suite: Suite, point: RunConfig) -> list[RunSpec]:
 def run_of(suite: Suite, point: RunConfig, repeat: int = 0) -> RunSpec:
     """Return one repeat of a point of `suite`."""
     config = replace(point, seed=(point.seed + repeat) % SEEDS)
-    # A stored run can stand for this one if it ran in full, or did not record the user's files.
-    full_length = replace(config, run_length="fixed")
-    without_files = replace(full_length, own_files="")
-    distinct_variants = dict.fromkeys((config, full_length, without_files))
-    run_id, *earlier_ids = [
-        _digest([suite.name, identity(variant), repeat]) for variant in distinct_variants
-    ]
-    return RunSpec(run_id, config, repeat, earlier_ids=tuple(earlier_ids))
-
-
-def run_id_of(row: Mapping[str, Any]) -> str:
-    """Return the id that this version gives to a stored run, which an older one may have stored."""
-    config = replace(config_of(row), regions=normal_form(row["regions"]))
-    options = revision_of(row["revision"]).options_today(config.protocol, config.protocol_options)
-    config = replace(config, own_files=row["own_digests"], protocol_options=options)
-    return _digest([row["suite"], identity(config), row["repeat"]])
+    variants = config, replace(config, run_length="fixed")
+    ids = {each: _digest([suite.name, identity(each), repeat]) for each in set(variants)}
+    return RunSpec(ids[config], config, repeat, full_length_id=ids[variants[1]])
 
 
 def _digest(identity: list[object]) -> str:
-    """Return 12 hexadecimal digits that stay the same between processes and versions."""
+    """Return 12 hexadecimal digits that stay the same between processes."""
     text = msgspec.json.encode(identity, order="sorted")
     return hashlib.blake2b(text, digest_size=6).hexdigest()
 

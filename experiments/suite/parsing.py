@@ -12,7 +12,7 @@ between its settings, so that no error is found only after the first runs.
 import logging
 import math
 import shlex
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Annotated, Any, Literal, NamedTuple
 
@@ -38,7 +38,6 @@ from experiments.suite.lengths import ROUNDING_NOTE, rounded_up_s
 from experiments.suite.links import AS_UPLINK, is_tie
 from experiments.suite.overrides import Overrides, as_list, from_texts
 from experiments.suite.ranges import is_range, with_ranges_expanded
-from experiments.suite.revisions import REVISION, unless_stated, upgraded
 from experiments.suite.run_config import (
     KINDS,
     Value,
@@ -57,6 +56,9 @@ _log = logging.getLogger(__name__)
 RUNS_MAX = 100_000
 CASES_MAX = 10_000
 
+Restate = Callable[[Path, str, dict[str, Any]], dict[str, Any]]
+"""Returns the document to parse, given a suite file's path, its text and its TOML document."""
+
 
 def built_in_suites() -> dict[str, Path]:
     """Return the path of each built-in suite, by name."""
@@ -64,27 +66,35 @@ def built_in_suites() -> dict[str, Path]:
     return {path.stem: path for path in sorted(paths, key=lambda path: path.stem)}
 
 
-def load_suite(path_or_name: str, overrides: Overrides | Sequence[str] = ()) -> Suite:
+def _as_written(_path: Path, _text: str, document: dict[str, Any]) -> dict[str, Any]:
+    return document
+
+
+def load_suite(
+    path_or_name: str, overrides: Overrides | Sequence[str] = (), restate: Restate = _as_written
+) -> Suite:
     """Read a built-in suite by its name, or any suite by its path, and apply the overrides.
 
     The overrides may also be texts `key=value`. Raise InputError.
     """
-    suite, conflicts_by_case = _load(path_or_name, overrides)
+    suite, conflicts_by_case = _load(path_or_name, overrides, restate)
     if conflicts_by_case:
         raise _conflict_error(suite, conflicts_by_case)
     return suite
 
 
-def load_possible(path_or_name: str, overrides: Overrides) -> tuple[Suite, list[str]]:
+def load_possible(
+    path_or_name: str, overrides: Overrides, restate: Restate = _as_written
+) -> tuple[Suite, list[str]]:
     """Return a suite without the cases that the overrides make impossible, and the reasons.
 
     Raise InputError as `load_suite` does if no case is left, or if the file itself is wrong.
     """
-    suite, conflicts_by_case = _load(path_or_name, overrides)
+    suite, conflicts_by_case = _load(path_or_name, overrides, restate)
     if not conflicts_by_case:
         return suite, []
     if suite.cases:
-        load_suite(path_or_name)  # Raises if the file has conflicts even without the overrides.
+        load_suite(path_or_name, {}, restate)  # Raises if the file alone has conflicts.
     possible = {name: case for name, case in suite.cases.items() if name not in conflicts_by_case}
     if not possible:
         raise _conflict_error(suite, conflicts_by_case)
@@ -103,19 +113,16 @@ def suite_of_settings(settings: Overrides) -> Suite:
 
 
 @importing_users_code()
-def _load(path_or_name: str, overrides: Overrides | Sequence[str]) -> tuple[Suite, dict[str, str]]:
+def _load(
+    path_or_name: str, overrides: Overrides | Sequence[str], restate: Restate
+) -> tuple[Suite, dict[str, str]]:
     """Return a suite, and the first conflict between settings in each case that has one."""
     built_in = built_in_suites()
     path = built_in.get(path_or_name, expand_home(path_or_name))
     try:
         text = decode(SUITE.read(path))
-        # The revision says which release's meaning the settings have, unless the file states it.
-        default_revision = unless_stated(text)
-        defaults = {"name": path.stem, **default_revision}
         document = read_toml(text)
-        # Settings that are added to a stored suite have today's meaning, if its runs allow that.
-        whole = upgraded(defaults | document) if default_revision else defaults | document
-        suite = parse(whole, overrides)
+        suite = parse(restate(path, text, {"name": path.stem} | document), overrides)
         if _is_empty(document) and not (suite.base or suite.axes):
             raise InputError(
                 "has no settings, so it does not say what to run; "
@@ -133,7 +140,7 @@ def _load(path_or_name: str, overrides: Overrides | Sequence[str]) -> tuple[Suit
 def _is_empty(document: Mapping[str, Any]) -> bool:
     """Return whether the TOML document of a suite says nothing about what to run."""
     stated = {key for key, value in document.items() if value != {}}
-    return stated <= {"name", "description", "revision", "repeats", "repeats_max", "precision"}
+    return stated <= {"name", "description", "repeats", "repeats_max", "precision"}
 
 
 def parse(document: dict[str, Any], overrides: Overrides | Sequence[str] = ()) -> Suite:
@@ -329,7 +336,6 @@ _TOP_LEVEL_KEYS: Mapping[str, _TopLevelKey] = {
     "fills_link": _TopLevelKey(bool, "true or false"),
     "fills_cpu": _TopLevelKey(bool, "true or false"),
     "survey": _TopLevelKey(Survey | None, "left out, because Paxoscope writes it"),
-    "revision": _TopLevelKey(Annotated[int, Meta(ge=0, le=REVISION)], f"0 to {REVISION}"),
     "p99_ms_max": _TopLevelKey(Annotated[float, Meta(gt=0)], "a positive number"),
     "base": _TopLevelKey(dict[str, Any], "a table of settings"),
     "axes": _TopLevelKey(dict[str, Any], "a table of settings"),

@@ -2,15 +2,14 @@
 
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.traits import Trait
-from experiments.suite.revisions import BEFORE_ADDED, REVISION, elects_in_turn, revision_of
 from experiments.suite.run_config import RunConfig, settings_with
 
-_DETERMINISTIC = RunConfig(**BEFORE_ADDED, service="null", arrival_rate_rps=0.0)
+_DETERMINISTIC = RunConfig(service="null", arrival_rate_rps=0.0)
 _WITHOUT_RANDOMNESS = {key: getattr(_DETERMINISTIC, key) for key in settings_with(Trait.RANDOM)}
 """The settings that can make a run random, each with its deterministic value."""
 
 
-def is_random(config: RunConfig, leader_changes: float = 0, revision: int = REVISION) -> bool:
+def is_random(config: RunConfig, leader_changes: float = 0) -> bool:
     """Return whether repeats with other seeds can have other results.
 
     The random election timeouts of Raft matter once a run has had `leader_changes`. After a fault,
@@ -20,8 +19,9 @@ def is_random(config: RunConfig, leader_changes: float = 0, revision: int = REVI
     protocol = PROTOCOLS.built_in().get(config.protocol)
     if protocol is None:
         return True
-    can_be_random = protocol.specification == "raft" and revision_of(revision).has_random_elections
-    has_random_timeouts = can_be_random and not elects_in_turn(config.protocol_options)
+    _, _, elections = config.protocol_options.partition("elections=")
+    elects_in_turn = elections and not elections.startswith("published")
+    has_random_timeouts = protocol.specification == "raft" and not elects_in_turn
     return (
         config.backend != "simulation"
         or any(getattr(config, key) != value for key, value in _WITHOUT_RANDOMNESS.items())

@@ -45,7 +45,6 @@ from experiments.suite import profile_file, region_file, ycsb_file
 from experiments.suite.foreign_lists import as_sweep
 from experiments.suite.group_conflicts import group_conflicts
 from experiments.suite.lengths import BINNED, is_whole_bins
-from experiments.suite.revisions import BEFORE_PLANNED, former_values, identifying_options
 from experiments.suite.slow_host_conflicts import slow_host_conflicts
 from experiments.suite.synonyms import meant_setting
 from experiments.suite.system_conflicts import system_conflicts
@@ -178,7 +177,7 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
     ] = ""
 
     @property
-    def is_unmodelled(self) -> bool:
+    def has_real_hosts(self) -> bool:
         """Whether its hosts are real processes, without any modelled limit."""
         return self.backend != "simulation" and not self.is_modelled
 
@@ -212,10 +211,10 @@ SET_BY_PAXOSCOPE = ("own_files", "tuned", "planned", "peak_role")
 WINDOWS = ("window", "dissemination_window")
 """The settings that are planned for each run, unless its suite sets them."""
 
-PLANNABLE = tuple(BEFORE_PLANNED)
+PLANNABLE = (*WINDOWS, "clients")
 """The settings that `planned` may name. Only an open loop has its clients planned, as a pool."""
 
-UNPLANNED_WINDOWS: Mapping[str, Value] = {key: BEFORE_PLANNED[key] for key in WINDOWS}
+UNPLANNED_WINDOWS: Mapping[str, Value] = dict.fromkeys(WINDOWS, 2)
 """The windows of a suite whose numbers must not change with the planner."""
 
 DECLARED = traits.declared(RunConfig)
@@ -257,17 +256,12 @@ def _implied_by(key: str, name: str) -> Mapping[str, Value]:
 
 
 def identity(config: RunConfig) -> dict[str, object]:
-    """Return the settings that identify a run: all but those that have their `former_values`.
+    """Return the settings that identify a run.
 
-    A trace counts by its content, wherever it is. A planned window counts as such, whatever its
-    value, so a finished run stays finished if the planner changes.
+    A trace counts by its content, wherever it is. A planned window counts as planned, whatever its
+    value, because pilots choose it only when the run starts.
     """
-    settings = msgspec.structs.asdict(config)
-    settings["protocol_options"] = identifying_options(config.protocol, config.protocol_options)
-    for key, former in former_values(settings).items():
-        if settings[key] == former:
-            del settings[key]
-    settings |= {key: BEFORE_PLANNED[key] for key in config.planned.split()}
+    settings = msgspec.structs.asdict(config) | dict.fromkeys(config.planned.split())
     if config.own_files:  # This has the digest of the trace, so the path of the trace can go.
         settings.pop("kv_trace", None)
     return settings

@@ -14,7 +14,7 @@ from actors.notation.formatting import format_significant, format_three_digits, 
 from experiments.metrics.bottlenecks.detection import doubt_about
 from experiments.metrics.bottlenecks.host_resources import (
     RESOURCE_OF_USAGE,
-    has_real_hosts,
+    has_own_resources,
     limits_of,
 )
 from experiments.metrics.bottlenecks.unequal_hosts import utilization_by_host
@@ -47,7 +47,7 @@ def explain(run: Run, counters: pd.DataFrame) -> BottleneckSummary:
         sentences += _describe_machine_usage(run, counters, usage_by_role(counters, *window))
     else:
         has_real_links = run.get("link_mbit_s", math.nan) > 0
-        if not (has_real_links or has_real_hosts(run)):
+        if not (has_real_links or has_own_resources(run)):
             sentences.append(_compare_with_capacity(run))
         by_role = follow_leader(utilization_by_host(run, counters), counters, *window)
         sentences += _describe_utilization(by_role, list(capacities))
@@ -84,7 +84,7 @@ def _describe_real_limits(run: Run) -> Iterator[str]:
     if run.get("throttled_share", 0.0) >= _NOTABLE_SHARE:
         quota = "soft CPU quota" if run.get("lost_quota_share", math.nan) >= 0 else "CPU quota"
         yield f"A host was throttled by its {quota} {run['throttled_share']:.0%} of the time."
-    elif cause_of(run) is Cause.CPU and has_real_hosts(run) and not is_external(run):
+    elif cause_of(run) is Cause.CPU and has_own_resources(run) and not is_external(run):
         yield "An actor is single-threaded, so it can use at most one core."
     if run.get("lost_quota_share", 0.0) >= _NOTABLE_SHARE:
         yield f"A host lost {run['lost_quota_share']:.0%} of its soft quota, waiting for a core."

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 from actors.notation.formatting import format_three_digits, listed
 from experiments.analysis.comparison_table.table import ComparisonTable, Row
-from experiments.metrics.bottlenecks.host_resources import has_real_hosts
+from experiments.metrics.bottlenecks.host_resources import has_own_resources
 from experiments.schema.bottleneck import (
     LINKS,
     OF_CPU,
@@ -58,7 +58,7 @@ def peak_latencies(table: ComparisonTable) -> Iterator[str]:
     """Yield the medians at two peaks on real hosts, for the pair in which they differ most."""
     if not table.has_rates or table.p99_limit_ms or table.question.measure != THROUGHPUT:
         return
-    rows = [row for row in _with_peaks(table) if has_real_hosts(row.peak.point)]
+    rows = [row for row in _with_peaks(table) if has_own_resources(row.peak.point)]
     pairs = [(row.baseline, row) for row in rows if row.baseline in rows and row.baseline]
 
     def factor(pair: tuple[Row, Row]) -> float:

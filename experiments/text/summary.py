@@ -18,6 +18,7 @@ from experiments.analysis.sweep import Sweep
 from experiments.schema.validity import has_failed, is_on_other_hardware, is_unsafe
 from experiments.storage.atomic_files import replace_file
 from experiments.storage.presentations import protocol_name
+from experiments.storage.record import RECORD_FILE
 from experiments.storage.side_files import read_side_file
 from experiments.storage.store import RUNS_FILE, SUITE_FILE
 from experiments.text import setting_names, tags
@@ -43,6 +44,7 @@ class Summary(msgspec.Struct, frozen=True):
     failed: int = 0
     unsafe: int = 0
     outline: Outline = Outline()
+    is_finished: bool = True
 
 
 def summarize(sweep: Sweep, stamp: str) -> Summary:
@@ -68,7 +70,7 @@ def summarize(sweep: Sweep, stamp: str) -> Summary:
 def stamp_of(folder: Path) -> str:
     """Return a text that changes whenever the summary of a folder may change."""
     parts = [__version__, *Summary.__struct_fields__]
-    for name in (RUNS_FILE, SUITE_FILE):
+    for name in (RUNS_FILE, SUITE_FILE, RECORD_FILE):
         with suppress(OSError):
             status = os.stat(os.path.join(folder, name))
             parts.append(f"{status.st_mtime_ns}:{status.st_size}")

@@ -94,7 +94,7 @@ def _span(rates: Sequence[Rate]) -> str:
 
 
 def _requests(suite: Suite) -> str:
-    return setting_phrase("request_bytes", suite.base["request_bytes"])
+    return setting_phrase("request_bytes", suite.surveyed_settings["request_bytes"])
 
 
 def _failure(asked: Suite, surveyed: Suite, survey: Survey) -> str:

@@ -17,11 +17,11 @@ from experiments.analysis.regions import place_in_regions
 from experiments.analysis.sweep import Sweep
 from experiments.analysis.variation import executes_on_all_cores
 from experiments.analysis.warnings.fixes import Fix
-from experiments.metrics.bottlenecks.host_resources import OF_THE_MODEL
 from experiments.metrics.host_usage import has_single_leader
 from experiments.schema.measures import SURVEYED_LINK, THROUGHPUT
 from experiments.schema.peak_roles import TRIAL, as_asked
 from experiments.schema.points import CHOSEN
+from experiments.schema.real_hosts import on_real_hosts
 from experiments.schema.rows import points_in
 from experiments.schema.validity import has_failed, is_on_other_hardware, is_unsafe, is_valid
 from experiments.storage.presentations import protocol_name
@@ -202,13 +202,13 @@ def _does_delay_matter(points: pd.DataFrame) -> bool:
 
 def places(runs: pd.DataFrame) -> list[str]:
     """Return where some runs took place."""
-    is_modelled = runs[list(OF_THE_MODEL)].any(axis=1)
+    is_real = on_real_hosts(runs)
     is_on_ray = runs["backend"].isin(("ray", "null_actor"))
     texts = []
-    real = runs[is_on_ray & ~is_modelled]
+    real = runs[is_real]
     if len(real):
         texts.append(", ".join([_real_place(real), *_real_limits(real)]))
-    modelled = runs[is_on_ray & is_modelled]
+    modelled = runs[is_on_ray & ~is_real]
     if len(modelled):
         texts.append(", ".join(["on Ray, with modelled hosts", *_real_cores(modelled)]))
     return [*texts, *setting_names.value_texts("backend", runs["backend"][~is_on_ray]).values()]

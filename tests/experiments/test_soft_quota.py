@@ -14,7 +14,7 @@ from experiments.runner.planning.sizing import Sizing
 from experiments.runner.search.peak_settings import TUNED
 from experiments.schema.bottleneck import Bottleneck
 from experiments.schema.validity import is_on_other_hardware
-from experiments.storage import store
+from experiments.storage.other_hardware import invalidate_other_hardware
 from experiments.suite.run_config import RunConfig
 from experiments.text import tags
 from experiments.text.methods import about_systems
@@ -144,5 +144,5 @@ def test_a_sweep_over_quotas_is_not_other_hardware() -> None:
     half = {"host_cores": CORES / 2, "quota_cores": CORES / 2}
     unlimited, _ = measured_with({"own_node": 0.0}, nodes=1)
     runs = table(measured()[0], measured(half, soft_quota_cores=CORES / 2)[0], unlimited)
-    assert not is_on_other_hardware(store.distinct(runs)).any()
+    assert not is_on_other_hardware(invalidate_other_hardware(runs, runs["run_id"])).any()
     assert RealHardware.of(runs.iloc[:2].assign(own_node=1.0)).quota_cores == 0

@@ -13,6 +13,7 @@ from actors.cluster.demand import Nodes, RayNode
 from experiments.cli.app import app
 from experiments.jobs.job_client import RayJobClient
 from experiments.storage import progress_file
+from experiments.storage.record import RECORD_FILE, encode_record, read_record
 from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite
 from tests.support.progress import PROGRESS
@@ -95,10 +96,17 @@ class FakeClient(RayJobClient):
         if self.folder is None:
             return self.on_read()
         path = self.folder / name
+        if name == RECORD_FILE and self._is_cut_short(job) and (record := read_record(self.folder)):
+            return encode_record(replace(record, unfinished="run"))
         return path.read_bytes() if path.is_file() else None
 
+    def _is_cut_short(self, job: JobDetails) -> bool:
+        """Return whether the job's command has not reached its end, as its record would say."""
+        return job.status not in (JobStatus.SUCCEEDED, JobStatus.FAILED)
+
     def list_result_files(self, job: JobDetails) -> list[str]:
-        assert self.folder is not None
+        if self.folder is None:
+            return []
         paths = [*self.folder.glob("*"), *self.folder.glob("*/*")]
         return [str(path.relative_to(self.folder)) for path in paths if path.is_file()]
 

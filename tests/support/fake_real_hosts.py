@@ -8,11 +8,11 @@ import pytest
 
 import paxoscope
 from actors.protocols.clients.latency_histogram import buckets_of
-from experiments.jobs.run_download import download_runs
+from experiments.jobs.run_download import RemoteFolder, download_runs
 from experiments.metrics.run_result import RunResult
 from experiments.model.capacity import batch_settings
 from experiments.storage import store
-from experiments.suite import load_suite
+from experiments.suite import Suite
 from experiments.suite.run_config import BIN_S, RunConfig
 from tests.support.fake_backend import WORKSTATION, FakeBackend, measured, use_fake_backends
 
@@ -71,7 +71,7 @@ def fetch(job: Path, home: Path) -> None:
     def read(name: str) -> bytes | None:
         return (job / name).read_bytes() if (job / name).is_file() else None
 
-    download_runs(read, load_suite(str(job / store.SUITE_FILE)), home)
+    download_runs(RemoteFolder(read), Suite.from_toml((job / store.SUITE_FILE).read_text()), home)
 
 
 class FakeRealHosts:

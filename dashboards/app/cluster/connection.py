@@ -20,7 +20,6 @@ from experiments.jobs.cluster_state import ClusterState
 from experiments.jobs.job_client import RayJobClient
 from experiments.jobs.job_file import FolderJobs
 from experiments.jobs.survey import survey
-from experiments.storage.progress_file import mark_unfinished
 
 SURVEY_S = 5.0
 """The time between two surveys and searches for job files, unless a page finds a new job."""
@@ -142,7 +141,6 @@ class ClusterConnection:
                 job_file.give_up(self._root / folder)
             except OSError as error:
                 raise InputError(f"{folder}: cannot be written: {error.strerror}") from error
-            mark_unfinished(self._root / folder)
             for (name, _), follower in self._followers.items():
                 if name == folder:
                     follower.close()

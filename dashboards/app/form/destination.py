@@ -16,12 +16,16 @@ from typing import NamedTuple
 from dashboards.app.form import link_rate, origins
 from dashboards.app.form.origins import Origin
 from experiments.errors import InputError
+from experiments.runner.search.peak_settings import TUNED
 from experiments.schema.validity import OK
 from experiments.storage import RUNS_FILE, store, trash
-from experiments.suite import Suite, built_in_suites
+from experiments.suite import AUTO, Suite, built_in_suites
+from experiments.suite.defaults import defaults_with
 from experiments.suite.definition import Survey
+from experiments.suite.derived import DERIVED
+from experiments.suite.lengths import BINNED
 from experiments.suite.links import DOWNLINK
-from experiments.suite.run_config import Value
+from experiments.suite.run_config import PLANNABLE, Value
 
 NAME_LENGTH_MAX = 60
 
@@ -40,6 +44,8 @@ class Destination(NamedTuple):
     """The folder's path, if the sweep continues an existing one."""
     survey: Survey | None = None
     """The survey of a continued folder. Its runs depend on it."""
+    description: str = ""
+    """The description of a continued folder's suite."""
 
 
 def is_plain_name(name: str) -> bool:
@@ -66,8 +72,9 @@ def choose(name: str, suite: Suite, root: Path, reserved: Collection[str] = ()) 
     if name not in reserved and not folder.is_symlink():
         with suppress(InputError):
             former = origins.stored(folder, name).suite
-            if extends(suite, former):
-                return Destination(name, former.name, _finished_ids(folder), folder, former.survey)
+            if extends(suite, former) and not store.other_code(folder):
+                kept = former.survey, former.description
+                return Destination(name, former.name, _finished_ids(folder), folder, *kept)
     is_of_other_suite = name in built_in_suites() and not has_same_points(
         origins.built_in(name).suite, suite
     )
@@ -76,6 +83,8 @@ def choose(name: str, suite: Suite, root: Path, reserved: Collection[str] = ()) 
     if _is_free(folder):
         return Destination(name, name)
     if os.path.isfile(folder / RUNS_FILE):
+        if code := store.other_code(folder):
+            raise InputError(f"{name} holds runs of {code.name}; choose another name")
         raise InputError(
             f"{name} holds other settings; keep all its values, or choose another name"
         )
@@ -112,15 +121,27 @@ def has_same_points(suite: Suite, other: Suite) -> bool:
 
 def extends(suite: Suite, former: Suite) -> bool:
     """Return whether a suite has all the points of a former one, whose values are not checked."""
-    if (suite.peak, suite.load, suite.revision) != (former.peak, former.load, former.revision):
+    if (suite.peak, suite.load) != (former.peak, former.load):
         return False
     values, former_values = _values_by_key(suite), _values_by_key(former)
     if link_rate.rates_of(suite) and link_rate.rates_of(former):  # The uplinks say it all.
         del values[DOWNLINK], former_values[DOWNLINK]
-    if values.keys() != former_values.keys() or bool(suite.cases) != bool(former.cases):
+    for key in values.keys() - former_values.keys():  # A default is a value like any other.
+        former_values[key] = _defaults(former, key)
+    for key in former_values.keys() - values.keys():
+        values[key] = _defaults(suite, key)
+    if bool(suite.cases) != bool(former.cases):
         return False
     has_cases = all(suite.cases.get(name) == case for name, case in former.cases.items())
     return has_cases and all(former_values[key] <= values[key] for key in values)
+
+
+def _defaults(suite: Suite, key: str) -> set[Value]:
+    """Return the values of a setting that a suite leaves out; `AUTO` if Paxoscope chooses them."""
+    is_searched = suite.searches_peaks and key in TUNED
+    if is_searched or key in (*PLANNABLE, *DERIVED, *BINNED):
+        return {AUTO}
+    return {defaults_with(given).get(key, AUTO) for _, given in suite.given()}
 
 
 def _values_by_key(suite: Suite) -> dict[str, set[Value]]:

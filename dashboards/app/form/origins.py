@@ -19,6 +19,7 @@ from dashboards.app.form.loads import CLIENTS, LOAD
 from experiments.errors import InputError
 from experiments.extras.advice.question import Question
 from experiments.storage import read_suite
+from experiments.storage.former_defaults import suite_to_rerun
 from experiments.suite import AUTO, Suite, built_in_suites, cases, load_suite
 from experiments.suite.links import DIRECTIONS
 from experiments.suite.parsing import check_top_level_value, replaced_load_key
@@ -31,7 +32,7 @@ DEFAULTS = Suite(name="defaults")
 REFERENCE_RATE = "reference_rate_rps"
 
 _UNEDITABLE_KEYS = (
-    "revision", "p99_ms_max", "subject", "measure", "percentile", "fills_link", "fills_cpu",
+    "p99_ms_max", "subject", "measure", "percentile", "fills_link", "fills_cpu",
     REFERENCE_RATE,
 )  # fmt: skip
 """The keys of a suite that have no field. The form keeps their values."""
@@ -142,7 +143,7 @@ def stored(folder: Path, name: str) -> Origin:
     """Return the suite that ran last in the result folder of this name. Raise InputError."""
     try:
         document = read_suite(folder)
-        suite = msgspec.convert(document, Suite)
+        suite = suite_to_rerun(folder)
     except msgspec.ValidationError as error:
         raise InputError(f"{name}: its suite cannot be read: {error}") from error
     if suite.name == Question().suite({}).name:  # It is only one round of that command.

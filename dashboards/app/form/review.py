@@ -137,8 +137,10 @@ def review(
         result.errors[NAME] = str(error)
     else:
         result.suite = replace(result.suite, name=chosen.suite_name, survey=chosen.survey)
+        if chosen.continued and not str(entries.get(DESCRIPTION, "")).strip():
+            result.suite = replace(result.suite, description=chosen.description)
     is_rerun = origin.kind == "folder" and result.destination and not result.destination.continued
-    if is_rerun and size.has_automatic_rates(result.suite):
+    if is_rerun and (size.has_automatic_rates(result.suite) or result.suite.lacks_request_size):
         result.suite = prepare_sweep(result.suite, root / name, origin=root / origin.name).suite
     return result
 
@@ -225,8 +227,7 @@ def _described(suite: Suite, origin: Origin, entries: Mapping[str, Entry]) -> Su
     description = str(entries.get(DESCRIPTION, "")).strip()
     if len(description) > ENTRY_LENGTH_MAX:
         raise InputError(f"The description must have at most {ENTRY_LENGTH_MAX:,} characters.")
-    is_continued = origin.kind == "folder" and entries.get(NAME) == origin.name
-    if not description and (is_continued or destination.has_same_points(suite, origin.suite)):
+    if not description and destination.has_same_points(suite, origin.suite):
         description = origin.suite.description
     return replace(suite, description=description)
 

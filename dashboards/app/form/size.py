@@ -64,7 +64,7 @@ def count_loads(suite: Suite) -> int:
     The probes for a p99 limit have no maximum, so they count with their mean.
     """
     if suite.load:
-        automatic_rates = 2  # The reference rate, and that of release 1.1 if it differs.
+        automatic_rates = 1  # The reference rate.
         if is_whole_curve(suite):  # Shares of the lowest peak, and of a faster protocol's own.
             automatic_rates += len(CURVE_SHARES) * min(2, without_loads(suite).point_count)
         probes = PROBES_MEAN if suite.p99_limit_ms else 0

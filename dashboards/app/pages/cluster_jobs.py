@@ -17,7 +17,6 @@ from dashboards.app.result_index import ResultIndex, printable
 from experiments.errors import InputError
 from experiments.jobs import job_file
 from experiments.jobs.cluster_state import ClusterState, ListedJob
-from experiments.storage.progress_file import mark_unfinished
 from experiments.suite import built_in_suites
 from experiments.text import format_duration
 
@@ -101,8 +100,6 @@ def fetch(results: ResultIndex, job_id: str) -> str:
         except OSError as error:
             reason = f"cannot be written: {error.strerror}"
             raise InputError(f"{results.root / folder}: {reason}") from error
-        if not known:
-            mark_unfinished(results.root / folder)
         cluster.follow(folder, job_id)
     return folder
 

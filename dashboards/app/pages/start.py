@@ -220,7 +220,7 @@ def _task_card(
     duration = f"It takes about {format_duration(tasks.expected_s(task)).removesuffix(' 00 s')}"
     if (results.root / task.folder).is_dir():
         duration += ", or less if some runs are stored"
-    if name in activity.unfinished_folders(results, running):
+    if name in activity.unfinished_folders(results, running) and results.is_of_installed_code(name):
         action = f"Resume {task.title}"
     button = start_button(results, running, name, action, variant=variant)
     return _card(

@@ -33,10 +33,10 @@ from dashboards.app.form.run_on import BACKEND, CLUSTER, RAY
 from dashboards.app.form_links import PATH, FormQuery
 from dashboards.app.pages import start_fields
 from dashboards.app.result_index import ResultIndex
-from experiments.analysis.last_suite import is_of_last_suite
 from experiments.errors import InputError
 from experiments.jobs.job_file import read_jobs
 from experiments.jobs.placement_warnings import placement_warnings
+from experiments.schema.rows import IN_LAST_SUITE
 from experiments.suite import AUTO
 from experiments.suite.definition import split_description
 from experiments.suite.subjects import ON_CLUSTER, suites_by_subject
@@ -163,7 +163,7 @@ def _earlier_runs_note(results: ResultIndex, folder: str) -> Iterator[Any]:
     """Yield a note if a folder has runs that its suite does not describe."""
     if results.problem(folder):
         return
-    if not is_of_last_suite(results.runs([folder]), results.path(folder)).all():
+    if not results.runs([folder])[IN_LAST_SUITE].all():
         yield note(
             f"The form shows the last suite that ran in {folder}, without its earlier settings."
         )
@@ -171,7 +171,7 @@ def _earlier_runs_note(results: ResultIndex, folder: str) -> Iterator[Any]:
 
 def _add_points_alert(query: FormQuery) -> Iterator[Any]:
     if query.folder and query.entries.get(NAME) == query.folder and not query.changes:
-        text = "Add values to the fields that are filled in. Only the new points will run."
+        text = "Add values to any field. Finished runs stay, and do not run again."
         yield dmc.Alert(text, title=f"Add points to {query.folder}", color="blue", py="xs")
 
 

@@ -25,7 +25,7 @@ from dashboards.figures.time_series.events import events_in_window
 from dashboards.figures.time_series.panels import legend_above, line_over_time, two_columns
 from experiments.analysis import (
     groups_led,
-    has_real_hosts,
+    has_own_resources,
     has_single_leader,
     measured_window,
     own_capacities,
@@ -209,7 +209,7 @@ def _host_panels(run: "pd.Series[Any]", counters: pd.DataFrame, end_s: float) ->
         return TimePanel(title, theme.PLAIN_TICKS, lines, capacity, capacity_name=name)
 
     cores = capacities["cpu_cores"]
-    is_modelled = np.isfinite(cores) and not has_real_hosts(as_run(run))
+    is_modelled = np.isfinite(cores) and not has_own_resources(as_run(run))
     cpu_counter = "modelled_cpu_s" if is_modelled else "cpu_s"
     if run["soft_quota_cores"]:
         cpu_counter = "charged_s"

@@ -26,6 +26,7 @@ from experiments.metrics.student_t import student_t_975
 from experiments.schema.measures import MEAN_LATENCY, THROUGHPUT
 from experiments.schema.rows import RunOrPoint, cell
 from experiments.schema.variants import Variant
+from experiments.storage import revision_of
 from experiments.suite.randomness import is_random
 from experiments.suite.run_config import RunConfig, settings_with
 
@@ -179,8 +180,9 @@ def were_random(runs: pd.DataFrame) -> "pd.Series[bool]":
 def _was_random(values: tuple[Any, ...], revision: int, has_new_leader: bool) -> bool:
     settings = dict(zip(_SETTINGS, values, strict=True))
     protocol = Variant.named(settings["protocol"]).protocol
-    config = RunConfig(**settings | {"protocol": protocol})
-    return is_random(config, leader_changes=has_new_leader, revision=revision)
+    options = revision_of(revision).options_today(protocol, settings["protocol_options"])
+    config = RunConfig(**settings | {"protocol": protocol, "protocol_options": options})
+    return is_random(config, leader_changes=has_new_leader)
 
 
 def _log_distance(low: float, high: float) -> float:

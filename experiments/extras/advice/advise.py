@@ -16,12 +16,19 @@ from msgspec.structs import replace
 
 from experiments.analysis.estimates.speedups import exceeds_capacity
 from experiments.extras.advice import plan
-from experiments.extras.advice.answer import ADVICE_FILE, Advice, of_designs_alone, with_what_ifs
+from experiments.extras.advice.answer import (
+    ADVICE_FILE,
+    Advice,
+    of_designs_alone,
+    stored_advice,
+    with_what_ifs,
+)
 from experiments.extras.advice.plan import Case
 from experiments.extras.advice.question import Question
 from experiments.extras.advice.results import with_result
 from experiments.metrics.health import failure_reason
 from experiments.runner.on_ray.ray_address import LOCAL
+from experiments.runner.other_program import OtherProgram, has_all_answers
 from experiments.runner.plan import Plan, StagedPlan
 from experiments.runner.suite_plan import plan_of, rows_of
 from experiments.runner.suite_run import Command
@@ -29,7 +36,7 @@ from experiments.schema.bottleneck import is_peak
 from experiments.schema.rows import Run
 from experiments.schema.validity import is_valid_run
 from experiments.storage.atomic_files import replace_file
-from experiments.storage.store import ResultsWriter
+from experiments.storage.store import ResultsWriter, StoredRuns
 from experiments.suite import RunSpec, Suite, expand
 from experiments.terminal import Terminal
 
@@ -46,6 +53,11 @@ def advise(
     The simulations run on this machine, even if the environment names a cluster.
     """
     folder = folder or Path("results") / question.folder_name
+    if other := OtherProgram.find(folder, lambda: _has_answer(folder, question)):
+        StoredRuns(folder, _suite_of(question, ())).load()  # Refuses the results of a sweep.
+        other.resolve(Terminal(stderr=True))
+        if other.has_answer and (stored := stored_advice(folder)):
+            return replace(stored, folder=str(folder))
     computed = replace(of_designs_alone(question), folder=str(folder))
     on_change(computed)
     peaks = plan.peak_cases(question, computed.designs)
@@ -60,7 +72,13 @@ def advise(
     ):
         rounds = _AdvicePlan(replace(computed, designs=designs), peaks, results, on_change)
         runner.drive(rounds, results)
+        runner.finish(results)
     return rounds.advice
+
+
+def _has_answer(folder: Path, question: Question) -> bool:
+    stored = stored_advice(folder)
+    return stored is not None and stored.question == question and has_all_answers(folder)
 
 
 def _suite_of(question: Question, cases: Iterable[Case]) -> Suite:
@@ -103,7 +121,6 @@ class _AdvicePlan(StagedPlan):
         yield stage
         names = {case.name for case in cases}
         rows = rows_of(expand(stage.suite), self._results).values()  # Also earlier runs.
-        self._results.settle({row["run_id"] for row in rows})
         for row in rows:
             if row["case"] in names:
                 self._add(row)

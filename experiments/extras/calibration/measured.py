@@ -166,14 +166,14 @@ def _hosts_of_run(row: Run) -> Hosts:
         "network_delay_ms": row["network_delay_ms"] or _DELAY_MS,
         "packet_header_bytes": row["packet_header_bytes"],
     }
-    if host_resources.has_real_hosts(row):
+    if host_resources.has_own_resources(row):
         network["packet_header_bytes"] = TCP_HEADER_BYTES
     limited = {key: float(value) for key, value in network.items() if math.isfinite(value)}
     cores = float(capacities["cpu_cores"]) if math.isfinite(capacities["cpu_cores"]) else 1.0
-    if host_resources.has_real_hosts(row) and not is_external(row):
+    if host_resources.has_own_resources(row) and not is_external(row):
         # Each actor of a protocol has one thread.
         cores = min(cores, 2.0 if batch_settings(config_of(row)).disseminates else 1.0)
-    return Hosts(limited, cores, host_resources.has_real_hosts(row))
+    return Hosts(limited, cores, host_resources.has_own_resources(row))
 
 
 def describe(settings: Mapping[str, Value]) -> str:

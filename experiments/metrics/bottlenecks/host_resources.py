@@ -10,18 +10,13 @@ from typing import NamedTuple
 
 import numpy as np
 
-from actors.protocols.config import CPU_COSTS
+from actors.protocols.config import CPU_COSTS, MODELLED_LIMITS
 from experiments.schema.bottleneck import Cause
 from experiments.schema.measures import SURVEYED_DOWNLINK, SURVEYED_UPLINK
 from experiments.schema.rows import RunOrPoint, cell, is_external
 
 RAY_CORES = 0.05
 """The cores that Ray is assumed to use on a real host, if the run did not measure `ray_cores`."""
-
-OF_THE_MODEL = (
-    *CPU_COSTS, "egress_mbit_s", "ingress_mbit_s", "network_delay_ms", "disk_sync_ms", "disk_mb_s",
-)  # fmt: skip
-"""A host is modelled if any of these settings is not 0."""
 
 
 class Resource(NamedTuple):
@@ -49,7 +44,7 @@ def capacities(row: RunOrPoint) -> dict[str, float]:
     models_cpu = any(cell(row, key) for key in CPU_COSTS)
     modelled_cores = row["modelled_cores"] if models_cpu else 0
     # Beside a modelled link or disk, only a soft quota limits the CPU.
-    real_cores = _usable_cores(row) if has_real_hosts(row) else row["soft_quota_cores"]
+    real_cores = _usable_cores(row) if has_own_resources(row) else row["soft_quota_cores"]
     stated_mbit_s = row.get("link_mbit_s", math.nan)
     uplink_mbit_s = float(np.fmin(stated_mbit_s, row.get(SURVEYED_UPLINK, math.nan)))
     downlink_mbit_s = float(np.fmin(stated_mbit_s, row.get(SURVEYED_DOWNLINK, math.nan)))
@@ -77,7 +72,7 @@ def _first_limit(*limits: float) -> float:
 def own_capacities(row: RunOrPoint) -> dict[str, float]:
     """Return the `capacities` of a host, without the cores of a machine that real hosts share."""
     available = capacities(row)
-    if is_external(row) and not _has_own_resources(row):
+    if is_external(row) and not _is_isolated(row):
         available["cpu_cores"] = math.inf
     return available
 
@@ -91,7 +86,7 @@ def limits_of(row: RunOrPoint) -> dict[str, float]:
     }
 
 
-def has_real_hosts(row: RunOrPoint) -> bool:
+def has_own_resources(row: RunOrPoint) -> bool:
     """Return whether the hosts of a run or a point are limited by their Ray nodes' cores and links.
 
     That holds for an external system, and for a protocol whose unmodelled hosts have their own
@@ -100,10 +95,10 @@ def has_real_hosts(row: RunOrPoint) -> bool:
     if is_external(row):
         return True
     is_measured = row.get("host_cores", math.nan) > 0
-    return is_measured and _has_own_resources(row) and not any(map(row.get, OF_THE_MODEL))
+    return is_measured and _is_isolated(row) and not any(map(row.get, MODELLED_LIMITS))
 
 
-def _has_own_resources(row: RunOrPoint) -> bool:
+def _is_isolated(row: RunOrPoint) -> bool:
     """Return whether each host had its own node, cores or quota. Older results show a link."""
     has_node = row.get("own_node", math.nan) > 0 or row.get("link_mbit_s", math.nan) > 0
     return bool(has_node or row["cores_per_host"] or row["soft_quota_cores"])

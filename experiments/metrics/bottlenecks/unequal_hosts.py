@@ -9,7 +9,7 @@ from msgspec.structs import asdict
 
 from actors.cluster.links import relative_speed
 from actors.protocols.speeds import FULL_SPEEDS, HostSpeeds, Speeds
-from experiments.metrics.bottlenecks.host_resources import capacities, has_real_hosts
+from experiments.metrics.bottlenecks.host_resources import capacities, has_own_resources
 from experiments.metrics.host_usage import USAGE, usage_by_host
 from experiments.metrics.measurement_window import in_window, measured_window
 from experiments.model.capacity import BALANCE_TOLERANCE, SPEED_OF_RESOURCE
@@ -35,7 +35,7 @@ def capacities_by_host(run: Run, counters: pd.DataFrame) -> pd.DataFrame:
     if config.is_modelled and config.soft_quota_cores:
         speeds = config.host_speeds()
         available["cpu_cores"] *= [speeds.get(host, FULL_SPEEDS).cpu for host in available.index]
-    if has_real_hosts(run) and measured:
+    if has_own_resources(run) and measured:
         used_cores = usage_by_host(counters, *measured_window(run)).set_index("host")["cpu_cores"]
         cores_min = used_cores.clip(upper=limits["host_cores"]).reindex(available.index)
         available["cpu_cores"] = available["cpu_cores"].clip(lower=cores_min)

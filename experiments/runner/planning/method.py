@@ -15,7 +15,7 @@ class Method(NamedTuple):
     @classmethod
     def of(cls, suite: Suite) -> Self:
         """Return the method of a suite."""
-        return cls(suite.rules.equalizes_hosts and bool(suite.load), suite.survey)
+        return cls(bool(suite.load), suite.survey)
 
 
 DEFAULT_METHOD = Method()

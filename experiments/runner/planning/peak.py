@@ -52,7 +52,7 @@ def first_guess(sizing: Sizing, point: RunConfig) -> RunConfig:
     config = _choose_options(sizing, point)
     if not sizing.has_peak:
         return _guess_without_limits(sizing, config)
-    if sizing.has_real_hosts:
+    if sizing.has_real_event_loops:
         return _guess_for_real_hosts(sizing, config)
     if sizing.capacity_rps(config) == math.inf:
         config = sizing.change(config, {sizing.batch_settings.window: margins.OPEN_BATCHES_ASSUMED})
@@ -67,7 +67,7 @@ def guessed_rps(sizing: Sizing, trial: RunConfig) -> float:
     """Return about what a first trial reaches. For real CPUs, that is only the right magnitude."""
     if trial.is_modelled:
         return expected_load(trial).rate_rps
-    if not sizing.has_real_hosts:
+    if not sizing.has_real_event_loops:
         return margins.SYSTEM_RPS
     cpu_rps = (trial.soft_quota_cores or 1) * capacity_of(modelled(trial)).throughput_rps
     links = sizing.survey.links if sizing.survey else ()

@@ -19,7 +19,7 @@ from experiments.runner.planning.path import (
 from experiments.runner.planning.sizing import Sizing, round_up
 from experiments.schema.bottleneck import DELAYS
 from experiments.schema.peak_roles import RATE
-from experiments.storage.half_peak_rate import REFERENCE_SHARE_MAX
+from experiments.schema.rates import REFERENCE_SHARE_MAX
 from experiments.suite.run_config import WINDOWS, RunConfig
 
 CURVE_SHARES = (0.6, 0.8, 0.9)
@@ -51,9 +51,13 @@ def _shares_of(peak_rps: float) -> list[float]:
     return [round(share * peak_rps, digits) for share in CURVE_SHARES]
 
 
+def is_near(rate_rps: float, other_rps: float) -> bool:
+    """Return whether two request rates are too close to measure both."""
+    return 1 / MERGE_FACTOR < other_rps / rate_rps < MERGE_FACTOR
+
+
 def _merged(rate_rps: float, known: Iterable[float]) -> float:
-    near = (each for each in known if 1 / MERGE_FACTOR < each / rate_rps < MERGE_FACTOR)
-    return next(near, rate_rps)
+    return next((each for each in known if is_near(rate_rps, each)), rate_rps)
 
 
 def at_rate(peak: RunConfig, peak_rps: float, rate_rps: float) -> RunConfig:
@@ -71,7 +75,9 @@ def at_rate(peak: RunConfig, peak_rps: float, rate_rps: float) -> RunConfig:
     in_flight_max = margins.SPARE_CLIENTS_LATENCIES * min(rate_rps, peak_rps) * unloaded_s
     pool = {"clients": max(peak.clients, round_up(in_flight_max))}
     config = sizing.change(config, {**pool, **_times_s(config, peak_rps, unloaded_s)})
-    return config if sizing.has_real_hosts else sizing.change(config, _batch_delays_ms(config))
+    return (
+        config if sizing.has_real_event_loops else sizing.change(config, _batch_delays_ms(config))
+    )
 
 
 def _batch_delays_ms(config: RunConfig) -> dict[str, float]:

@@ -1,8 +1,8 @@
 """The nominal CPU time of a simulated run, computed from its settings.
 
 It is part of the method: it decides whether pilots run, how long trials last, and when a run that
-never converges ends. So results depend on `CPU_S` and on these formulas, and changing either needs
-a new `REVISION`. The progress bar multiplies it by the observed `Pace`, on which nothing depends.
+never converges ends. So results depend on `CPU_S` and on these formulas.
+The progress bar multiplies it by the observed `Pace`, on which nothing depends.
 
 The simulator's time depends on the number of events, and little on the requests in them. So the
 expected throughput gives the batches and frames per second of virtual time. Each kind of work has a
@@ -60,7 +60,7 @@ CPU_S = Work(
     stored_requests=4e-6,
     copied_bytes=1.4e-9,
 )
-"""The CPU time per unit of work on the reference machine. It is pinned to the `REVISION`."""
+"""The CPU time per unit of work on the reference machine."""
 
 FIXED_S = 0.05
 """CPU time to set up a run and to make its tables."""

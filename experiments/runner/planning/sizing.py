@@ -54,7 +54,7 @@ class Sizing:
         """The names of the settings that limit the batches of the point's protocol."""
         self.has_batches = find_protocol(point.protocol).batches_requests
         self.is_system = is_system(point.protocol)
-        self.has_real_hosts = has_real_hosts(point)
+        self.has_real_event_loops = has_real_event_loops(point)
         self.has_peak = can_saturate(point)
         self._capacities: dict[WorkloadConfig, float] = {}
 
@@ -124,13 +124,13 @@ class Sizing:
         warmup_s = margins.WARMUP_LATENCIES * latency_s
         batched_requests = self.requests_per_batch(config) * self.batch_settings.hosts
         requests_per_burst = min(config.clients, batched_requests)
-        bursts = margins.REAL_BURSTS if self.has_real_hosts else margins.MEASURED_BURSTS
+        bursts = margins.REAL_BURSTS if self.has_real_event_loops else margins.MEASURED_BURSTS
         requests = max(bursts * requests_per_burst, margins.MEASURED_REQUESTS)
         duration_s = max(margins.MEASURED_LATENCIES * latency_s, requests / rate_rps)
-        if self.has_real_hosts and config.peak_role == TRIAL:
+        if self.has_real_event_loops and config.peak_role == TRIAL:
             warmup_s *= margins.REAL_TRIAL_SHARE
             duration_s *= margins.REAL_TRIAL_SHARE
-        elif self.has_real_hosts and config.peak_role == AT:
+        elif self.has_real_event_loops and config.peak_role == AT:
             duration_s = max(duration_s, margins.REAL_POINT_DURATION_S)
         warmup_s += filling_requests(config) / rate_rps
         is_simulated = config.backend == "simulation"
@@ -219,9 +219,9 @@ class Sizing:
         return path_s + service_s + messages * config.cpu_us_per_message * 1e-6
 
 
-def has_real_hosts(config: RunConfig) -> bool:
-    """Return whether a protocol runs on hosts whose limits only its trials can show."""
-    return config.soft_quota_cores > 0 or (config.is_unmodelled and not is_system(config.protocol))
+def has_real_event_loops(config: RunConfig) -> bool:
+    """Return whether the real CPU time of our own event loops limits a run, so only trials tell."""
+    return config.soft_quota_cores > 0 or (config.has_real_hosts and not is_system(config.protocol))
 
 
 def is_affordable(config: RunConfig) -> bool:

@@ -3,7 +3,6 @@
 import math
 from typing import Self
 
-import pandas as pd
 from rich.progress import BarColumn, MofNCompleteColumn
 from rich.text import Text
 
@@ -18,7 +17,6 @@ from experiments.schema.measures import DOWNTIME, DOWNTIME_PARTS, DOWNTIMES, has
 from experiments.schema.peak_roles import TRIAL
 from experiments.schema.rows import Run, RunOrPoint
 from experiments.schema.validity import is_undecided, is_valid_run
-from experiments.storage import environment
 from experiments.suite import RunSpec, describe_run
 from experiments.terminal import LiveProgress, PlainColumn, Terminal
 
@@ -117,16 +115,6 @@ class ProgressDisplay(SweepObserver):
         if len(names) > 1:
             text += f" and {len(names) - 1} more"
         self._progress.update(self._task, completed=state.ended, total=state.runs, description=text)
-
-
-def warn_of_other_version(console: Terminal, runs: pd.DataFrame) -> None:
-    """Warn if these runs, which were not repeated, were measured with other code."""
-    if environment.is_other_version(runs):
-        warning = (
-            "These results were measured with another version of Paxoscope, and are not repeated. "
-            "To measure with this version, choose a new result folder."
-        )
-        console.print(Text(warning, "yellow"), soft_wrap=True)
 
 
 def _describe_result(row: Run) -> str:

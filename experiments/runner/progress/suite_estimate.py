@@ -6,7 +6,7 @@ from pathlib import Path
 from experiments.runner.plan import Forecast
 from experiments.runner.progress.time_estimate import still_progress
 from experiments.runner.suite_plan import first_stage
-from experiments.storage.store import StoredRuns
+from experiments.storage.store import StoredRuns, other_code
 from experiments.suite import Suite
 
 
@@ -17,5 +17,7 @@ def expected_total_s(suites: Iterable[Suite]) -> float:
 
 def forecast_of(suite: Suite, folder: Path | None = None) -> list[Forecast]:
     """Return the work that a suite has left in a folder, or all of it. Raise InputError."""
+    if folder and other_code(folder):  # Its runs cannot be continued.
+        folder = None
     stored = StoredRuns(folder or suite.default_folder, suite)
     return first_stage(suite, stored.load() if folder else stored).forecast()

@@ -4,8 +4,7 @@ A warning such as "Warm up longer" is an instruction to whoever chose the value.
 applies the fix and measures the point again, with all its repeats. That is a further attempt at the
 same question. The replaced attempt stays in the folder, but readers do not get it.
 
-Only a warning causes another attempt, never the measured value itself. Settled runs are not checked
-again, so a changed threshold does not remeasure a finished folder.
+Only a warning causes another attempt, never the measured value itself.
 """
 
 from collections.abc import Callable, Iterable, Iterator
@@ -42,10 +41,8 @@ class Corrections:
 
         `made` is the number of corrections that have led to `point`.
         """
-        settled_ids = self.answers.settled.run_ids
         for _ in range(made, CORRECTIONS_MAX):
-            run_ids = (row["run_id"] for row in self.valid_rows(point))
-            fixes = (self._fixes.get(each) for each in run_ids if each not in settled_ids)
+            fixes = (self._fixes.get(row["run_id"]) for row in self.valid_rows(point))
             attempts = (correct(point, fix) for fix in fixes if fix)
             if (corrected := next(filter(None, attempts), None)) is None:
                 break

@@ -5,8 +5,8 @@ A protocol's curve ends at its first overload. With a latency limit, the probes 
 follow.
 
 The rates follow from the earliest run at each peak, so they stay the same when the suite resumes or
-gets more repeats, unless one of these corrects the peak. A finished suite keeps the rates that it
-has, even if they were chosen by another rule.
+gets more repeats, unless a repeat corrects the peak. A curve keeps each rate that its folder has
+measured, so a suite with other points or another limit only adds rates.
 """
 
 import math
@@ -19,14 +19,15 @@ from operator import attrgetter
 from msgspec.structs import replace
 
 from experiments.runner.plan import Forecast
-from experiments.runner.planning.rates import CURVE_SHARES, curve_rates_rps
+from experiments.runner.planning.rates import CURVE_SHARES, curve_rates_rps, is_near
 from experiments.runner.search.light_rate import has_model, light_limit_rps, light_rate_rps
 from experiments.runner.search.peak_search import PeakPlan, Search, with_points
 from experiments.runner.search.rate_search import PROBES_MEAN, RateSearch
 from experiments.schema.measures import MEDIAN, P99
+from experiments.schema.peak_roles import RATE
+from experiments.schema.rates import half_peak_rate_rps
 from experiments.schema.rows import Run, cell
 from experiments.storage.answers import Answers
-from experiments.storage.half_peak_rate import half_peak_rate_rps
 from experiments.suite import RunSpec, Suite, run_of
 from experiments.suite.definition import PERCENTILE_COLUMNS
 from experiments.suite.expansion import WalkStart
@@ -48,22 +49,26 @@ class EqualLoadPlan(PeakPlan):
         super().__init__(replace(suite.without(_RATE), loads_below_peak=0), answers)
         self._asked = suite
         self._rate_search = RateSearch(suite, answers.rows)
-        self._final_rates = self._stored_rates()
-        self._final_reference_rps = answers.settled.final_reference_rps
+        self._folder_rate_rps = answers.reference_rate_rps
         self._open_loops = self._forecast_open_loops() if self.ready() else [*self.after_steps()]
 
     @property
     def reference_rate_rps(self) -> float:
-        """The light rate, or the suite's preferred one; 0 for an older folder or given rates."""
-        if self._final_rates:
-            return self._final_reference_rps
+        """The suite's preferred rate, or else a light one; 0 if the suite gives its rates."""
         peaks_rps = self._peaks_rps()
-        if not self.suite.rules.prices_at_light_load or all(map(self._given_rps, peaks_rps)):
+        if all(map(self._given_rps, peaks_rps)):
             return 0.0
         preferred_rps = self.suite.reference_rate_rps
         if half_peak_rate_rps(peaks_rps.values(), preferred_rps) == preferred_rps:
             return preferred_rps
-        return light_rate_rps(peaks_rps)
+        light_rps = light_rate_rps(peaks_rps)
+        # A lower rate is light too. So the folder keeps its rate if the suite loses a slow point.
+        is_measured = any(self._folder_rate_rps in each.stored.loads(RATE) for each in peaks_rps)
+        return min(light_rps, self._folder_rate_rps) if is_measured else light_rps
+
+    def known_points(self) -> Iterator[RunConfig]:
+        """Add the open loops at the rates that the peaks so far suggest."""
+        return chain(super().known_points(), *self._curves().values())
 
     def steps(self) -> list[list[RunConfig]]:
         """Return the peaks so far and, once all are known, the n-th rate of each curve."""
@@ -127,7 +132,7 @@ class EqualLoadPlan(PeakPlan):
             yield point, start._replace(is_light=is_light)
             for row in search.valid_rows(point)[:1]:
                 start = start._replace(below=config_of(row))
-                if not search.is_on_real_hosts:  # Otherwise no pilot's latency is comparable.
+                if not search.has_real_cpus:  # Otherwise no pilot's latency is comparable.
                     start = start._replace(below_latency_ms=cell(row, P99 if by_p99 else MEDIAN))
 
     def _curves(self) -> dict[Search, list[RunConfig]]:
@@ -136,12 +141,15 @@ class EqualLoadPlan(PeakPlan):
         return {search: curve + self._probes(search, curve) for search, curve in curves}
 
     def _probes(self, search: Search, curve: Sequence[RunConfig]) -> list[RunConfig]:
-        # A final curve needs no probes, unless further repeats have moved its p99.
-        is_final = self._final_rates and not search.stored.has_new_runs([search.peak, *curve])
-        if not self.suite.p99_limit_ms or is_final:
+        """Return a search's stored rates that are not on its fixed curve, and its next probe."""
+        if not self._asked.chooses_rates(search.peak.case):
             return []
         at_rate = partial(search.at_rate, _expected_peak_rps(search))
-        return list(self._rate_search.probes(search.peak, curve, at_rate))
+        stored_rps = search.stored.loads(RATE) - {point.arrival_rate_rps for point in curve}
+        stored = [at_rate(rate_rps) for rate_rps in sorted(stored_rps)]
+        if not self.suite.p99_limit_ms:
+            return stored
+        return [*stored, *self._rate_search.probes(search.peak, [*curve, *stored], at_rate)]
 
     def _peaks_rps(self) -> dict[Search, float]:
         """Return the peak of each search that has not failed."""
@@ -151,25 +159,20 @@ class EqualLoadPlan(PeakPlan):
     def _given_rps(self, search: Search) -> list[float]:
         return [float(rate) for rate in self._asked.values_of(_RATE, search.peak.case) if rate]
 
-    def _stored_rates(self) -> dict[Search, tuple[float, ...]]:
-        """Return the rates with which this suite has finished; none if any peak has changed."""
-        rates_rps = {each: each.stored.final_loads(each.peak) for each in self._peaks_rps()}
-        return rates_rps if all(rates_rps.values()) else {}
-
     def _fixed_curves(self) -> dict[Search, list[RunConfig]]:
-        """Return the open loops that the peaks or the user determine, or that are final."""
+        """Return the open loops that the peaks or the user determine."""
         if not (peaks_rps := self._peaks_rps()):
             return {}
         reference_rps = self.reference_rate_rps
-        automatic = {} if self._final_rates else self._automatic_rates_rps(peaks_rps, reference_rps)
+        automatic = self._automatic_rates_rps(peaks_rps, reference_rps)
         curves = {}
         for search, peak_rps in peaks_rps.items():
-            fixed_rps = self._final_rates.get(search) or self._given_rps(search)
+            given_rps = self._given_rps(search)
             points = (
                 search.at_rate(peak_rps, rate_rps, is_reference=rate_rps == reference_rps)
-                for rate_rps in fixed_rps or automatic[search]
+                for rate_rps in given_rps or automatic[search]
             )
-            curves[search] = list(points if fixed_rps else _up_to_overload(search, points))
+            curves[search] = list(points if given_rps else _up_to_overload(search, points))
         return curves
 
     def _automatic_rates_rps(
@@ -177,18 +180,26 @@ class EqualLoadPlan(PeakPlan):
     ) -> dict[Search, list[float]]:
         """Return the ascending rates for each peak: a whole curve if only the protocol varies.
 
-        All get the reference rate, and the one of release 1.1, which a baseline may have.
+        All get the reference rate, and the suite's preferred rate, which a baseline may have.
         """
         # Hosts without a peak get only the rates that all curves share.
         lowest_rps = min(peaks_rps.values())
         ends_rps = [rps if search.has_peak else lowest_rps for search, rps in peaks_rps.items()]
-        shared_rps = {half_peak_rate_rps(ends_rps, self.suite.reference_rate_rps)}
-        if reference_rps:
-            shared_rps = {reference_rps, half_peak_rate_rps(ends_rps)}
+        shared_rps = {reference_rps, self.suite.reference_rate_rps} - {0.0}
         is_whole = self.suite.varies_only_protocol() and all(map(_has_curve, peaks_rps))
         own_rps = curve_rates_rps(ends_rps) if is_whole else [[] for _ in ends_rps]
-        pairs = zip(peaks_rps, own_rps, strict=True)
-        return {search: sorted({*shared_rps, *rates_rps}) for search, rates_rps in pairs}
+        return {
+            search: sorted({*shared_rps, *_unless_near_stored(search, rates_rps)})
+            for search, rates_rps in zip(peaks_rps, own_rps, strict=True)
+        }
+
+
+def _unless_near_stored(search: Search, rates_rps: Iterable[float]) -> Iterator[float]:
+    """Yield the rates, except new ones that a stored rate of the search stands in for."""
+    stored_rps = search.stored.loads(RATE)
+    for rate_rps in rates_rps:
+        if rate_rps in stored_rps or not any(is_near(rate_rps, each) for each in stored_rps):
+            yield rate_rps
 
 
 def _has_curve(search: Search) -> bool:

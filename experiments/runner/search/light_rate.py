@@ -19,8 +19,8 @@ from experiments.runner.planning import margins
 from experiments.runner.planning.rates import requests_before_steady
 from experiments.runner.planning.windows import modelled, unbatched_capacity_rps
 from experiments.runner.search.peak_search import Search
+from experiments.schema.rates import half_peak_rate_rps, round_rate_rps
 from experiments.schema.rows import Run
-from experiments.storage.half_peak_rate import half_peak_rate_rps, round_rate_rps
 from experiments.suite.run_config import config_of
 
 PEAK_SHARE = 0.1
@@ -35,7 +35,7 @@ def light_rate_rps(peaks_rps: Mapping[Search, float]) -> float:
     limits_rps = starmap(light_limit_rps, peaks_rps.items())
     highest_rps = half_peak_rate_rps(peaks_rps.values())
     # Real hosts must fill their store in about the time of the run, or the price gets its mark.
-    filling = (requests_before_steady(each.peak) for each in peaks_rps if each.is_on_real_hosts)
+    filling = (requests_before_steady(each.peak) for each in peaks_rps if each.has_real_cpus)
     lowest_rps = min(max(filling, default=0) / margins.REAL_REFERENCE_DURATION_S_MAX, highest_rps)
     rate_rps = round_rate_rps(max(lowest_rps, min([highest_rps, *limits_rps])))
     for _ in range(LOWERINGS_MAX):
@@ -67,7 +67,7 @@ def light_limit_rps(search: Search, peak_rps: float) -> float:
     if has_model(search):
         return BUSY_SHARE * unbatched_capacity_rps(search.peak)
     peak = search.peak
-    if peak.is_unmodelled and peak.protocol in PROTOCOLS.built_in():
+    if peak.has_real_hosts and peak.protocol in PROTOCOLS.built_in():
         unbatched_rps = (peak.soft_quota_cores or 1) * unbatched_capacity_rps(modelled(peak))
         return min(PEAK_SHARE * peak_rps, BUSY_SHARE * unbatched_rps)
     return PEAK_SHARE * peak_rps
@@ -75,4 +75,4 @@ def light_limit_rps(search: Search, peak_rps: float) -> float:
 
 def has_model(search: Search) -> bool:
     """Return whether the costs of a design are known: not on real hosts, or for a user's code."""
-    return not search.is_on_real_hosts and search.peak.protocol in PROTOCOLS.built_in()
+    return not search.has_real_cpus and search.peak.protocol in PROTOCOLS.built_in()

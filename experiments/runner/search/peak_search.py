@@ -8,7 +8,7 @@ were found (`suite_at_peaks`). Its repeats and its precision apply only to these
 peak, they include *lower loads*: fewer clients with their own windows, for a curve.
 
 For each of these points, a search first asks the folder (`StoredSearch`), and the planner only if
-the folder has no answer. So a sweep resumes in the same way, whichever release began it.
+the folder has no answer. So a new sweep and a resumed one take the same path.
 """
 
 import math
@@ -39,11 +39,11 @@ from experiments.storage.table_files import ResultsError, digests_of
 from experiments.suite import RunSpec, Suite, run_of
 from experiments.suite.run_config import RunConfig
 
-AFTER_FIRST_TRIAL = margins.TRIALS_MEAN - 1
-"""How many trials are expected after the first of a search."""
+TRIALS_AFTER_FIRST = margins.TRIALS_MEAN - 1
+"""The expected number of remaining trials when a search runs its first trial."""
 
-AFTER_LATER_TRIAL = 3.0
-"""How many trials are expected after a later one. The search then continues while it improves."""
+TRIALS_AFTER_LATER = 3.0
+"""The expected number of remaining trials when a search runs any later trial."""
 
 
 class Search:
@@ -60,12 +60,11 @@ class Search:
         self._settings = settings
         self._loads = loads
         self._corrections = corrections
-        self.stored = StoredSearch.find(suite, settings.asked, settings.fixed, corrections.answers)
+        self.stored = StoredSearch(suite, settings.asked, settings.fixed, corrections.answers)
         self.trials: list[Trial] = self.stored.trials
         self.next: RunSpec | None = None
         """The trial that runs next or is under way; None when the search has ended."""
-        if not self.stored.is_settled:
-            self._plan_next_trial()
+        self._plan_next_trial()
 
     def add(self, row: Run) -> None:
         """Record the result of the `next` trial."""
@@ -85,9 +84,9 @@ class Search:
         return self._settings.has_peak
 
     @property
-    def is_on_real_hosts(self) -> bool:
+    def has_real_cpus(self) -> bool:
         """Whether the planner knows neither the limits of its hosts nor their costs."""
-        return self._settings.is_on_real_hosts
+        return self._settings.has_real_cpus
 
     @property
     def guessed_peak_rps(self) -> float:
@@ -131,10 +130,8 @@ class Search:
         peak = self._chosen
         rates = [row["throughput_rps"] for _, row in self.trials if is_valid_run(row)]
         most_rps = max(rates, default=math.nan)
-        final = self.stored.final_loads(self.peak) if self._suite.loads_below_peak else ()
-        if not (loads := {*map(int, final)}):
-            stored = [int(clients) for clients in self.stored.loads(BELOW)]
-            loads = self._settings.lower_loads(peak, most_rps, self._suite.loads_below_peak, stored)
+        stored = [int(clients) for clients in self.stored.loads(BELOW)]
+        loads = self._settings.lower_loads(peak, most_rps, self._suite.loads_below_peak, stored)
         for clients in sorted({*loads, *self._loads} - {peak.clients}):
             yield self._answer(self._settings.below(peak, most_rps, clients), kept=["clients"])
         yield self.peak
@@ -144,7 +141,7 @@ class Search:
 
         A light reference rate may be very low, so on real hosts its length is bounded.
         """
-        is_brief = is_reference and self.is_on_real_hosts
+        is_brief = is_reference and self.has_real_cpus
         planned = self._settings.at_rate(
             self.peak, peak_rps, rate_rps, is_precise=self._suite.precision > 0, is_brief=is_brief
         )
@@ -170,15 +167,14 @@ class Search:
         _, role, load = Question.of(planned)
         attempts = self.stored.attempts(role, load)
         valid = [trial for trial in self.trials if is_valid_run(trial[1])]
-        if self.stored.is_settled or not (attempts and valid):
+        if not (attempts and valid):
             return attempts
         _, best = best_trial(valid)
         return [each for each in attempts if each.rows[-1]["started_at"] >= best["started_at"]]
 
     def _is_too_short(self, attempt: StoredAttempt, planned: RunConfig) -> bool:
         """Return whether the suite has gained a precision, which needs longer runs."""
-        may_be_short = self._suite.precision > 0 and not self.stored.is_precise(attempt)
-        return may_be_short and attempt.config.duration_s < planned.duration_s
+        return self._suite.precision > 0 and attempt.config.duration_s < planned.duration_s
 
     def urgency(self) -> float:
         """Return the priority of the `next` trial.
@@ -195,11 +191,11 @@ class Search:
         assert self.next is not None
         chosen_loads = 1 + self._suite.loads_below_peak if self.has_peak else 1
         runs = self._suite.repeats * (len(self._loads) or chosen_loads)
-        trials = AFTER_LATER_TRIAL if self.trials else AFTER_FIRST_TRIAL
+        trials = TRIALS_AFTER_LATER if self.trials else TRIALS_AFTER_FIRST
         if self.next.config.backend != "simulation":  # A simulated trial is also a run of `points`.
             trials += 1
-        if self.is_on_real_hosts:  # Their trials are shorter than the runs that follow.
-            trials = AFTER_LATER_TRIAL + runs * (1 / margins.REAL_TRIAL_SHARE - 1)
+        if self.has_real_cpus:  # Their trials are shorter than the runs that follow.
+            trials = TRIALS_AFTER_LATER + runs * (1 / margins.REAL_TRIAL_SHARE - 1)
         return Forecast(self.next, runs, trials, may_grow=True, may_be_stored=True)
 
     def runs_after_trials(self) -> list[RunSpec]:
@@ -250,6 +246,12 @@ class PeakPlan(Plan):
         finished = [search for search in self.searches if search.next is None]
         found_points = [point for search in finished for point in search.points()]
         return [found_points + [point for point in self.suite.points() if point.faults]]
+
+    def known_points(self) -> Iterator[RunConfig]:
+        """Yield a trial of each search, and the points that are known or expected to follow."""
+        for search in self.searches:
+            yield search.next.config if search.next else search.trials[0][0]
+        yield from chain(*self.steps())
 
     @property
     def reference_rate_rps(self) -> float:

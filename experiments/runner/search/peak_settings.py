@@ -92,7 +92,7 @@ class PeakSettings:
             free = [key for key in free if key not in ("clients", "client_actors")]
         self._sizing = Sizing(asked, free, method)
         fair = {}
-        if method.is_fair and self._sizing.has_real_hosts:
+        if method.is_fair and self._sizing.has_real_event_loops:
             can_pin = method.survey is not None and method.survey.can_pin
             can_pin &= not asked.soft_quota_cores
             fair = without_keys(fixed, fair_settings(can_pin=can_pin))
@@ -100,9 +100,11 @@ class PeakSettings:
         """The user's point. Its `tuned` names the settings that the search chooses."""
         self.fixed = fixed
         self._trial_length = asked.run_length if "run_length" in fixed else "fixed"
-        self.is_on_real_hosts = self._sizing.has_real_hosts or self._sizing.is_system
+        self.has_real_cpus = self._sizing.has_real_event_loops or self._sizing.is_system
         self._steps = Steps(self._sizing)
-        self._speedup_min = REAL_SPEEDUP_MIN if self._sizing.has_real_hosts else margins.SPEEDUP_MIN
+        self._speedup_min = (
+            REAL_SPEEDUP_MIN if self._sizing.has_real_event_loops else margins.SPEEDUP_MIN
+        )
 
     @cached_property
     def _first_trial(self) -> RunConfig:
@@ -147,7 +149,7 @@ class PeakSettings:
         cause = cause_of(row)
         if stalls >= STALLS_MAX or (cause is Cause.CLIENTS and not self.has_peak):
             return True
-        if not self._sizing.has_real_hosts:
+        if not self._sizing.has_real_event_loops:
             return is_peak(row) and row["throughput_rps"] >= REACHED_SHARE * row["capacity_rps"]
         # Real hosts have no computed capacity, so only a further step shows that they have no room.
         if self._steps.is_at_busy_loop(row):
@@ -166,7 +168,9 @@ class PeakSettings:
         if valid:
             config, row = best_trial(valid)
             config = replace(config, dilation=row["dilation"], peak_role=AT)
-            if self._sizing.has_real_hosts and row["throughput_rps"] > 0:  # Its trials are short.
+            if (
+                self._sizing.has_real_event_loops and row["throughput_rps"] > 0
+            ):  # Its trials are short.
                 config = self._sizing.fit_to_load(config, row["throughput_rps"])
         else:  # The first trial has failed, and its reason is the result.
             config, _ = trials[0]
@@ -219,7 +223,7 @@ class PeakSettings:
         With `is_brief`, it ends after a fixed time, even if its p99 would need more requests.
         """
         config = rates.at_rate(peak, peak_rps, rate_rps)
-        if self._sizing.has_real_hosts:
+        if self._sizing.has_real_event_loops:
             config = rates.on_real_hosts(config, peak, peak_rps, is_reference=is_brief)
         if is_brief:
             duration_s = min(config.duration_s, margins.REAL_REFERENCE_DURATION_S_MAX)

@@ -20,6 +20,7 @@ from experiments.analysis.estimates.points import summarise
 from experiments.schema.measures import P99, THROUGHPUT
 from experiments.schema.peak_roles import AT, RATE
 from experiments.schema.points import POINT, varying
+from experiments.schema.rates import half_peak_rate_rps
 from experiments.schema.rows import Point, Run
 from experiments.schema.validity import is_valid_run
 from experiments.suite import Suite, run_of
@@ -83,9 +84,12 @@ def _towards_lower_p99_rps(curve: Curve) -> float | None:
 
     That is usually at idle. But with a batch delay, batches fill sooner at higher rates. So if a
     higher rate has a clearly lower p99, the probe halves the wider gap beside the best rate, until
-    both gaps are narrower than a tenth of the peak.
+    both gaps are narrower than a tenth of the peak. One rate shows no trend, so the first probe
+    is near half the peak.
     """
     rates_rps = [*(point[OFFERED] for point in curve.points), curve.peak_rps]
+    if len(curve.points) == 1 and (half_rps := half_peak_rate_rps(rates_rps[1:])) > rates_rps[0]:
+        return half_rps
     p99s_ms = [Estimate.of(point, P99).value for point in curve.points]
     p99s_ms = [p99_ms if p99_ms > 0 else math.inf for p99_ms in p99s_ms]  # nan if overloaded.
     best = p99s_ms.index(min(p99s_ms))

@@ -51,13 +51,13 @@ class Steps:
 
     def is_at_busy_loop(self, row: Run) -> bool:
         """Return whether a trial's bottleneck is a real event loop, which may have more room."""
-        return self._sizing.has_real_hosts and cause_of(row) in _OF_BUSY_LOOPS
+        return self._sizing.has_real_event_loops and cause_of(row) in _OF_BUSY_LOOPS
 
     def after(self, config: RunConfig, row: Run) -> Iterator[RunConfig]:
         """Yield settings that may remove the bottleneck of a trial, the most likely first."""
         utilization = row["busiest_share"]
         headroom = _UTILIZATION_AIM / utilization if utilization > 0 else _STEP_FACTOR_IF_IDLE
-        needs_large_step = self._sizing.has_real_hosts and cause_of(row) not in LINKS
+        needs_large_step = self._sizing.has_real_event_loops and cause_of(row) not in LINKS
         factor_min = _REAL_STEP_FACTOR_MIN if needs_large_step else _STEP_FACTOR_MIN
         factor = min(max(headroom, factor_min), _STEP_FACTOR_MAX)
         # If nothing was answered, the latency is longer than the run (`load_s`). Assume that it is

@@ -9,7 +9,7 @@ from actors.systems.registry import is_system
 from experiments.analysis.estimates.speedups import exceeds_capacity
 from experiments.metrics.measurement_window import measured_window
 from experiments.runner.planning.margins import SPEEDUP_MIN
-from experiments.runner.planning.sizing import has_real_hosts
+from experiments.runner.planning.sizing import has_real_event_loops
 from experiments.schema.bottleneck import FOLLOWER_LAG_SHARE_MAX, Cause, cause_of, is_peak
 from experiments.schema.rows import Run
 from experiments.schema.validity import is_valid_run
@@ -58,7 +58,7 @@ def best_trial(trials: Sequence[Trial]) -> Trial:
     most_rps = max(_sustainable_rps(*trial) for trial in trials)
     if not most_rps:  # The fewer clients, the smaller their burst or a follower's lag.
         trials = sorted(trials, key=lambda trial: trial[0].clients)
-    is_real = has_real_hosts(trials[0][0])
+    is_real = has_real_event_loops(trials[0][0])
     tie_factor = 1 / REAL_TIE_SHARE if is_real else SPEEDUP_MIN
     fastest = [trial for trial in trials if tie_factor * _sustainable_rps(*trial) >= most_rps]
     if is_real:

@@ -41,7 +41,7 @@ def with_quota(suite: Suite, nodes: Sequence[Node], hosts: int, pilot: Pilot) ->
     points = [
         point
         for point, given in suite.asked()
-        if point.is_unmodelled and "soft_quota_cores" not in given
+        if point.has_real_hosts and "soft_quota_cores" not in given
     ]
     are_allowed = all(with_soft_quota(point, _PILOT_CORES) != point for point in points)
     has_cgroups = any(node.has_cgroup_quota for node in nodes if node.takes_hosts)

@@ -1,7 +1,7 @@
-"""Records in a suite what its nodes allow, before a search on unmodelled hosts begins.
+"""Finds out what a suite's nodes allow, before a search on unmodelled hosts begins.
 
-A folder is surveyed once. Its runs are then a function of its suite and its rows, so counting the
-missing ones needs no connection.
+A folder is surveyed once. Its runs are then a function of its suite, its survey and its rows, so
+counting the missing ones needs no connection.
 """
 
 import logging
@@ -41,10 +41,9 @@ class SurveyingBackend(Protocol):
 
 def run_to_survey(suite: Suite) -> RunSpec | None:
     """Return the suite's largest run on unmodelled hosts, if it still needs a survey."""
-    is_surveyed = suite.survey is not None and not suite.lacks_request_size
-    if is_surveyed or not suite.searches_peaks:
+    if suite.survey is not None or not suite.searches_peaks:
         return None
-    real = [point for point in suite.points() if point.is_unmodelled]
+    real = [point for point in suite.points() if point.has_real_hosts]
     largest = max(
         real, key=lambda point: (point.replicas, point.soft_quota_cores or 1), default=None
     )
@@ -52,13 +51,12 @@ def run_to_survey(suite: Suite) -> RunSpec | None:
 
 
 def with_survey(suite: Suite, backend: SurveyingBackend, largest: RunConfig) -> Suite:
-    """Return a suite with its `survey`, and the request size that `fills_link` asks for."""
-    if suite.survey is not None:
-        return _with_request_size(suite)
+    """Return a suite with the `survey` of the nodes of its largest run."""
     nodes, failure = _retried(partial(backend.survey, largest))
     links, failure = _retried(partial(backend.measure_links, largest)) if nodes else ([], failure)
     survey = fairness.survey_of(nodes, largest.replicas, largest.soft_quota_cores, links)
-    suite = _with_request_size(replace(suite, survey=replace(survey, failure=failure)))
+    request_bytes = fairness.large_request_bytes(survey.link_mbit_s)
+    suite = replace(suite, survey=replace(survey, request_bytes=request_bytes, failure=failure))
     return with_quota(suite, nodes, largest.replicas, partial(_throughput_rps, backend))
 
 
@@ -72,13 +70,6 @@ def _retried(ask: Callable[[], list[_Item]]) -> tuple[list[_Item], str]:
         return ask(), ""
     except ClusterError as error:
         return [], str(error)
-
-
-def _with_request_size(suite: Suite) -> Suite:
-    if not (suite.survey and suite.lacks_request_size):
-        return suite
-    request_bytes = fairness.large_request_bytes(suite.survey.link_mbit_s)
-    return replace(suite, base={**suite.base, "request_bytes": request_bytes})
 
 
 def _throughput_rps(backend: SurveyingBackend, pilot: RunSpec) -> float:

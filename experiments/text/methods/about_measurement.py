@@ -30,7 +30,7 @@ from experiments.schema.peak_roles import AT as AT_PEAK
 from experiments.schema.points import POINT
 from experiments.schema.rows import Run, are_external, runs_in
 from experiments.schema.validity import has_failed, is_on_other_hardware, is_unsafe
-from experiments.suite.revisions import revision_of
+from experiments.storage import revision_of
 from experiments.suite.run_config import WINDOW_ERROR_MAX
 from experiments.text.methods.clauses import for_each, protocol_names
 from experiments.text.methods.references import cite

@@ -17,9 +17,9 @@ from experiments.schema.points import is_planned
 from experiments.schema.rows import are_external
 from experiments.schema.validity import is_valid
 from experiments.schema.variants import has_groups
+from experiments.storage import revision_of
 from experiments.storage.presentations import protocol_name
 from experiments.suite.defaults import default_settings
-from experiments.suite.revisions import RAFT_PROTOCOLS, revision_of
 from experiments.suite.run_config import WINDOWS
 from experiments.text.methods import (
     about_hosts,
@@ -117,8 +117,8 @@ def _group_leaders_clause(runs: pd.DataFrame) -> str:
 
 def _former_elections(runs: pd.DataFrame) -> Iterator[str]:
     """Describe the elections of Raft in runs of revision 0, which had no random timeouts."""
-    is_random = runs["revision"].map(lambda number: revision_of(number).has_random_elections)
-    old_runs = runs[runs["protocol"].isin(RAFT_PROTOCOLS) & ~is_random]
+    pairs = zip(runs["revision"], runs["protocol"], strict=True)
+    old_runs = runs.loc[[revision_of(number).elects_in_turn(name) for number, name in pairs]]
     if len(old_runs):
         names = protocol_names(old_runs)
         yield f"In {names}, replicas became candidates in turn rather than after random timeouts."

@@ -7,7 +7,7 @@ import pandas as pd
 
 from actors.notation.formatting import counted_values, either, format_values, listed
 from experiments.analysis.regions import Placement, place_in_regions
-from experiments.metrics.bottlenecks.host_resources import has_real_hosts, own_capacities
+from experiments.metrics.bottlenecks.host_resources import has_own_resources, own_capacities
 from experiments.schema.rows import RunOrPoint
 from experiments.schema.variants import Variant
 from experiments.suite.run_config import config_of
@@ -130,7 +130,7 @@ def _resources_of(point: RunOrPoint) -> dict[str, float]:
     """Return how much each host of a point has of each resource; inf if there is no limit."""
     available = own_capacities(point)
     cores = available["cpu_cores"]
-    if math.isfinite(cores) and has_real_hosts(point):
+    if math.isfinite(cores) and has_own_resources(point):
         cores = point["host_cores"]  # All cores of a real host, including those that Ray uses.
     return {
         "cores": cores,

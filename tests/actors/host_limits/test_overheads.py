@@ -7,14 +7,13 @@ from actors.host_limits.overheads import (
     client_bytes,
     cost_between_hosts,
 )
-from actors.protocols.config import OVERHEADS, HostLimits
+from actors.protocols.config import HostLimits
 from actors.protocols.messages import Accept, Propose
 from actors.protocols.registry import replicated_protocols
 from actors.protocols.spaxos.batch_ids import encode_ids
 from actors.protocols.types import BatchId
 from actors.transport.codec import encode
 from experiments.model.capacity import capacity, usage_per_host
-from experiments.suite.run_config import RunConfig, identity
 from tests.actors.protocols.manual_network import columns
 from tests.support.limited_node import PEER, Rig
 from tests.support.simulated import measure, point
@@ -75,7 +74,3 @@ def test_the_simulator_charges_what_the_capacity_counts(protocol: str) -> None:
 def test_headers_take_4_percent_of_a_link_with_full_packets() -> None:
     bare, real = (capacity(point(profile=name)) for name in ("ethernet-10mbit", "tcp-10mbit"))
     assert real.throughput_rps / bare.throughput_rps == pytest.approx(1448 / 1514, rel=0.002)
-
-
-def test_runs_without_overheads_keep_their_identity() -> None:
-    assert not identity(RunConfig()).keys() & {*OVERHEADS}

@@ -38,6 +38,7 @@ from experiments.suite import built_in_suites, load_suite
 from tests.support.page_content import texts
 from tests.support.pages.dashboard_server import PUBLIC
 from tests.support.progress import RUN, moment
+from tests.support.records import mark_finished, mark_unfinished
 
 PROGRESS = Progress(suite="mine", runs=4, ended=1, failed=0, updated_at_s=0.0, remaining_s=200.0)
 
@@ -78,7 +79,7 @@ def store_stopped(results: ResultIndex, name: str, *settings: str) -> Path:
     """Write what a built-in suite leaves if it is interrupted in its first run."""
     folder = results.root / name
     with ResultsWriter(folder, load_suite(name, settings)):
-        progress_file.mark_unfinished(folder)
+        mark_unfinished(folder)
     return folder
 
 
@@ -298,12 +299,12 @@ def test_results_are_preliminary_until_their_command_has_finished(
     query = "folder=mine&folders=mine"
     write_progress(results, "other")
     assert "Preliminary" not in page_text(results, path, query)
-    progress_file.mark_unfinished(folder)
+    mark_unfinished(folder)
     write_progress(results, "mine")
     assert "Preliminary | mine is running" in page_text(results, path, query)
     (folder / progress_file.PROGRESS_FILE).unlink()
     assert "Preliminary" in page_text(results, path, query)
-    progress_file.mark_finished(folder)
+    mark_finished(folder)
     assert "Preliminary" not in page_text(results, path, query)
 
 
@@ -314,7 +315,7 @@ def test_a_stopped_sweep_with_a_latency_limit_can_be_resumed(results: ResultInde
 
 def test_a_stopped_tuning_is_not_resumed_as_a_full_sweep(results: ResultIndex) -> None:
     folder = store_stopped(results, "intro", "p99_ms_max=20")
-    progress_file.mark_unfinished(folder, is_tuning=True)
+    mark_unfinished(folder, "tune")
     assert "Resume" not in texts(command_status.status(results, [], "intro"))
 
 
@@ -332,7 +333,7 @@ def test_a_stopped_reproduction_without_verdicts_hides_no_other(results: ResultI
     stopped = results.root / tasks.REPRODUCTION
     stopped.mkdir(parents=True)
     (stopped / OPTIONS_FILE).write_text("{}")
-    progress_file.mark_unfinished(stopped)
+    mark_unfinished(stopped)
     assert "was stopped" in page_text(results, "/paper")
     (results.root / "finished").mkdir()
     (results.root / "finished" / SCORECARD).write_text("[]")

@@ -20,6 +20,7 @@ from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_watcher import SweepWatcher
 from experiments.analysis.estimates.points import METRICS
 from experiments.storage import progress_file, store
+from experiments.storage.importer.rows import ADDED_COLUMNS
 from experiments.storage.progress_file import PROGRESS_FILE, STALE_AFTER_S, Progress
 from experiments.storage.table_files import ResultsError
 from experiments.suite.run_config import RunConfig
@@ -262,7 +263,7 @@ def test_a_missing_column_is_reported(tmp_path: Path) -> None:
     record(tmp_path / "new")
     record(tmp_path / "old")
     results, runs = ResultIndex(tmp_path), runs_of(clients=(1,))
-    for key in {*store.RUNS_COLUMNS} - {"results_format", *store.ADDED_COLUMNS}:
+    for key in {*store.RUNS_COLUMNS} - {"results_format", *ADDED_COLUMNS}:
         runs.drop(columns=key).to_parquet(tmp_path / "old" / "runs.parquet")
         problems = {name: results.problem(name) for name in results.names()}
         assert problems["new"] == ""

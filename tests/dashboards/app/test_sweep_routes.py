@@ -21,6 +21,7 @@ from experiments.text.headline import headline_of
 from experiments.text.summary import SUMMARY_FILE
 from tests.support.page_content import graphs, texts
 from tests.support.pages.dashboard_server import PUBLIC
+from tests.support.records import mark_unfinished
 
 
 @pytest.fixture
@@ -83,7 +84,7 @@ def test_a_sweep_that_was_stopped_before_its_first_run_can_be_deleted(
     results: ResultIndex, client: FlaskClient
 ) -> None:
     (results.root / "after" / store.RUNS_FILE).unlink()
-    progress_file.mark_unfinished(results.root / "after")
+    mark_unfinished(results.root / "after")
     assert listed(client)["after"]["status"] == "stopped"
     assert "id" in post(client, "delete", name="after")
 

@@ -43,7 +43,8 @@ def test_pages_name_the_figure_that_failed_and_show_the_rest(root: Path) -> None
     first = results_page.layout(results, "folder=before")
     assert list(graphs(first)) == ["latency"]
     assert f'"{headline.throughput.title}"' in texts(first)
-    one = run.layout(results, f"folder=before&run={store.read_runs(root / 'before')['run_id'][0]}")
+    of_jpaxos = store.read_runs(root / "before").query("protocol == 'jpaxos'")
+    one = run.layout(results, f"folder=before&run={of_jpaxos['run_id'].iloc[0]}")
     assert list(graphs(one)) == ["over-time", "breakdown", "hosts"]
     assert f'"{latency_distribution.title}"' in texts(one)
     assert REASON in texts(runs_page.layout(results, "folders=before"))

@@ -8,6 +8,7 @@ import pytest
 
 from experiments.analysis.sweep import Sweep
 from experiments.errors import InputError
+from experiments.storage import read_runs
 from experiments.suite import Suite
 from tests.support.results.folders import write_results
 from tests.support.results.result_set import results_in_regions
@@ -20,7 +21,7 @@ def after(folder: Path, runs: pd.DataFrame, **axes: Any) -> Sweep:
     """Return the sweep of `runs`, in a folder whose last suite has these axes."""
     base = {"clients": 100, "warmup_s": 2.0, "duration_s": 1.0}
     write_results(folder, runs, Suite(name="synthetic", base=base, axes=axes))
-    return Sweep(runs, folder)
+    return Sweep(read_runs(folder), folder)
 
 
 @pytest.mark.parametrize(

@@ -22,7 +22,7 @@ from experiments.errors import ConnectionFailed, RunFailed
 from experiments.metrics.run_result import RunResult
 from experiments.runner.events import RunEvent
 from experiments.schema.columns import described_tables
-from experiments.storage import environment, store
+from experiments.storage import store
 from experiments.storage.store import ResultsWriter
 from experiments.suite import RunSpec, Suite, built_in_suites
 from experiments.suite.run_config import DECLARED, KINDS, RunConfig
@@ -135,18 +135,6 @@ def test_a_finished_sweep_starts_no_backend(bench: Bench) -> None:
     assert result.exit_code == 0
     assert "x: all runs are finished" in result.stdout
     assert len(bench.backends) == 1
-
-
-@pytest.mark.long
-def test_results_of_another_version_are_named_since_they_are_not_measured_again(
-    bench: Bench, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    note = "another version"
-    assert note not in bench.run().stdout
-    assert note not in bench.run().stdout
-    monkeypatch.setattr(environment, "commit", lambda: "later")
-    assert note in bench.run().stdout
-    assert note not in bench.run("--set", "repeats=2").stdout, "the table of warnings tells more"
 
 
 @pytest.mark.system

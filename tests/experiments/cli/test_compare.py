@@ -1,5 +1,6 @@
 """The command `paxoscope compare`: its output, exit codes and errors."""
 
+import shutil
 from pathlib import Path
 
 import pandas as pd
@@ -8,9 +9,11 @@ from typer.testing import CliRunner, Result
 
 import paxoscope
 from experiments.cli.app import app
-from experiments.storage.progress_file import mark_unfinished
 from experiments.storage.reproduction_files import OPTIONS_FILE
+from tests import released
+from tests.support.records import mark_unfinished
 from tests.support.results.result_set import failed, runs_of
+from tests.support.sweeps import at_equal_load, sweep_of
 
 RUNS = runs_of(clients=(1, 100))
 
@@ -213,11 +216,18 @@ def test_an_unfinished_sweep_is_named_and_fails(tmp_path: Path, side: str) -> No
     assert f"{side} is unfinished" in result.stdout
 
 
-def test_a_suite_inherits_the_unfinished_state_only_from_a_reproduction(
+def test_an_older_suite_inherits_the_unfinished_state_only_from_a_reproduction(
     tmp_path: Path,
 ) -> None:
-    suite = folder(tmp_path / "suite", RUNS)
-    mark_unfinished(tmp_path)
+    suite = shutil.copytree(Path(released.__file__).with_name("results-72beb8ad"), tmp_path / "s")
+    (tmp_path / ".unfinished").touch()
     assert paxoscope.load(suite)
     (tmp_path / OPTIONS_FILE).write_text("{}")
     assert not paxoscope.load(suite)
+
+
+def test_sweeps_without_a_common_rate_fail_and_name_the_baselines_rate(tmp_path: Path) -> None:
+    a, b = (at_equal_load(sweep_of(), lambda rate=rate, **_: {rate: 10.0}) for rate in (200, 50))
+    result = compared(tmp_path, a, b)
+    assert result.exit_code == 1
+    assert "reference_rate_rps=200" in result.stdout

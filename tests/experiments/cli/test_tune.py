@@ -171,7 +171,7 @@ def test_the_progress_file_counts_the_trials_of_all_searches(
     monkeypatch.setattr(f"{__name__}._behave", wait_until_shown)
     tuning.run("--p99-ms", "10", "--trials", "2")
     assert seen == [(ended, 4, True) for ended in range(4)]
-    assert not (tuning.out / progress_file.UNFINISHED_FILE).exists()
+    assert store.is_finished(tuning.out)
 
 
 @pytest.mark.usefixtures("no_report")
@@ -188,9 +188,9 @@ def test_a_tuning_stays_unfinished_if_a_trace_changes_midway(
     monkeypatch.setattr(f"{__name__}._behave", edit)
     options = ("--p99-ms=10", "--trials=1", "--set=service=kv", f"--set=kv_trace={trace}")
     assert "tried" in tuning.run(*options).output
-    assert progress_file.has_unfinished_tuning(tuning.out)
+    assert store.unfinished_command(tuning.out) == "tune"
     assert tuning.run(*options).exit_code == 0
-    assert not (tuning.out / progress_file.UNFINISHED_FILE).exists()
+    assert store.is_finished(tuning.out)
 
 
 @pytest.mark.usefixtures("no_report")

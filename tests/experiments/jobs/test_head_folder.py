@@ -11,11 +11,11 @@ from ray.job_submission import JobDetails
 from experiments.errors import NotOnHeadError
 from experiments.jobs import fetch, head_folder
 from experiments.jobs.job_file import FolderJobs, read_jobs
-from experiments.storage import progress_file, store
-from experiments.storage.completeness import is_finished
-from experiments.storage.store import ResultsWriter
+from experiments.storage import store
+from experiments.storage.store import ResultsWriter, is_finished
 from experiments.suite import Suite
 from tests.support.fake_job_client import ADDRESS, JOB, SUITE, FakeClient, invoke
+from tests.support.records import mark_unfinished
 
 HOME = Path("results/tiny")
 
@@ -50,8 +50,8 @@ def test_a_forgotten_job_is_fetched_with_its_state(
     client: FakeClient, kept: Path, has_finished: bool
 ) -> None:
     head_folder.describe_job(kept, client.metadata)
-    if has_finished:
-        progress_file.mark_finished(kept)
+    if not has_finished:
+        mark_unfinished(kept)
     for _ in range(2):
         fetch.fetch(JOB, ADDRESS, None)
     assert list(store.read_runs(HOME)["run_id"]) == ["a"]

@@ -13,11 +13,11 @@ from experiments.jobs.job_file import FolderJobs, read_jobs
 from experiments.jobs.job_results import results_of
 from experiments.jobs.mirror import JobMirror
 from experiments.storage import progress_file, store
-from experiments.storage.completeness import is_finished
-from experiments.storage.store import ResultsWriter
+from experiments.storage.store import ResultsWriter, is_finished
 from experiments.suite import Suite
 from tests.support.fake_job_client import JOB, SUITE, FakeClient
 from tests.support.progress import PROGRESS
+from tests.support.records import mark_unfinished
 
 HOME = Path("home")
 HEAD = Path("head")
@@ -95,7 +95,7 @@ def test_a_newer_suite_stays_with_its_state(
     newer = replace(Suite.from_toml(SUITE), repeats=5)
     with ResultsWriter(HOME, newer):
         if not is_finished_here:
-            progress_file.mark_unfinished(HOME)
+            mark_unfinished(HOME)
     client.status = JobStatus.STOPPED if is_finished_here else JobStatus.SUCCEEDED
     for _ in range(2):
         results_of(client.job(JOB), client).check_folder(HOME)
@@ -134,7 +134,7 @@ def test_a_run_without_tables_is_requested_again_only_at_the_end(
     download = mirror.download(mirror.update())
     assert download is not None
     assert (download.runs, download.skipped_runs) == (1, 1)
-    assert (HOME / progress_file.UNFINISHED_FILE).exists()
+    assert not is_finished(HOME)
     assert read_jobs(HOME) == FolderJobs((JOB,), incomplete=frozenset({JOB}))
 
 

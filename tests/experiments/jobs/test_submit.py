@@ -26,6 +26,7 @@ from experiments.storage.table_files import ResultsError
 from experiments.suite import Suite, expand
 from tests.support.fake_backend import FakeBackend
 from tests.support.fake_job_client import ADDRESS, JOB, SUITE, FakeClient, invoke
+from tests.support.records import pretend_release
 from tests.support.results.single_run import row_of, tables
 
 PYTHON = f"python=={platform.python_version()}"
@@ -143,13 +144,14 @@ def test_the_versions_of_a_real_python_are_read(
     assert dependencies.pip_requirements(client, "auto") == []
 
 
-def test_a_resubmitted_sweep_keeps_its_revision_on_the_head(tmp_path: Path) -> None:
+def test_a_job_continues_the_local_record(tmp_path: Path) -> None:
     home, on_head = tmp_path / "home", tmp_path / "head"
     on_head.mkdir()
     suite = Suite(name="tiny", repeats=2, base={"duration_s": 0.1, "warmup_s": 0.1})
     with ResultsWriter(home, suite) as results, FakeBackend() as backend:
         run_all(suite, expand(suite)[:1], backend=backend, results=results)
-    submit._copy_previous(suite, home, (), on_head)
+    submit._copy_previous(suite, results, (), on_head)
+    assert store.record_of(on_head) == store.record_of(home)
     assert prepare_sweep(str(on_head / store.SUITE_FILE), on_head).suite == suite
 
 
@@ -162,7 +164,7 @@ def test_the_package_holds_the_code_the_suite_and_finished_runs(tmp_path: Path) 
     finished, missing = expand(suite)
     with ResultsWriter(home, suite) as results, FakeBackend() as backend:
         run_all(suite, [finished, missing], backend=backend, results=results)
-    copy_previous = partial(submit._copy_previous, suite, home, {missing.run_id})
+    copy_previous = partial(submit._copy_previous, suite, results, {missing.run_id})
     submit._build_job_package(package, copy_previous)
     assert list(store.read_runs(package / "previous_results")["run_id"]) == [finished.run_id]
     names = {path.name for path in package.iterdir()}
@@ -170,6 +172,7 @@ def test_the_package_holds_the_code_the_suite_and_finished_runs(tmp_path: Path) 
     assert names == {*code, "previous_results"}
     assert {path.name for path in (package / "previous_results").iterdir()} == {
         "suite.toml",
+        "record.json",
         "runs.parquet",
     }
     (package / "experiments" / "__init__.py").write_text('__version__ = "9.8.7"')
@@ -198,11 +201,8 @@ def test_a_job_repeats_no_run_that_equals_another(client: FakeClient, tmp_path: 
 
 
 @pytest.mark.system
-def test_a_job_retries_a_damaged_run_whose_regions_were_spelled_differently(
-    client: FakeClient, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    """Its stored id differs from the missing run's id."""
-    suite = Suite(name="far", base={"client_actors": 2, "clients": 2, "regions": "a b 20.0"})
+def test_a_job_retries_a_damaged_run(client: FakeClient, monkeypatch: pytest.MonkeyPatch) -> None:
+    suite = Suite(name="far", base={"client_actors": 2, "clients": 2, "regions": "a b 20"})
     with ResultsWriter("results/far", suite) as results, FakeBackend() as backend:
         run_all(suite, expand(suite), backend=backend, results=results)
     for path in Path("results/far/timeline").iterdir():
@@ -219,16 +219,16 @@ def test_a_job_retries_a_damaged_run_whose_regions_were_spelled_differently(
     assert sent == [False]
 
 
-def test_finished_results_of_another_version_are_named(
-    client: FakeClient, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_no_job_repeats_what_this_or_another_release_has_finished(client: FakeClient) -> None:
     suite = Suite(name="tiny", base={"clients": 1})
     Path("tiny.toml").write_text(suite.to_toml())
     with ResultsWriter("results/tiny", suite) as results, FakeBackend() as backend:
         run_all(suite, expand(suite), backend=backend, results=results)
     assert invoke("submit", "tiny.toml").stdout == "tiny: all runs are finished\n"
-    monkeypatch.setattr(environment, "commit", lambda: "later")
-    assert "another version" in invoke("submit", "tiny.toml").stdout
+    pretend_release(Path("results/tiny"), "0.9.0")
+    result = invoke("submit", "tiny.toml")
+    assert (result.exit_code, "0.9.0" in result.stdout) == (0, True)
+    assert read_jobs(Path("results/tiny")) is None
 
 
 def test_ctrl_c_while_submitting_prints_how_to_find_the_job(

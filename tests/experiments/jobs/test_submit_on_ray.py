@@ -16,9 +16,9 @@ from experiments.jobs.job_client import RayJobClient
 from experiments.metrics.run_metrics import run_metrics
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.storage import environment, progress_file, store
-from experiments.storage.completeness import is_finished
 from experiments.storage.progress_file import CurrentRun
 from experiments.storage.reproduction_files import read_scores
+from experiments.storage.store import is_finished
 from experiments.suite import expand, load_suite
 from tests.support import ray_head
 from tests.support.command import Command

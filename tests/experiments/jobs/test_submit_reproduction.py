@@ -9,11 +9,11 @@ from ray.job_submission import JobStatus
 
 from experiments.jobs.job_results import REPRODUCTION_KEY
 from experiments.jobs.submit_reproduction import EVALUATIONS
-from experiments.storage import progress_file, store
-from experiments.storage.completeness import is_finished
-from experiments.storage.store import ResultsWriter
+from experiments.storage import store
+from experiments.storage.store import ResultsWriter, is_finished
 from experiments.suite import Suite, built_in_suites, evaluations
 from tests.support.fake_job_client import JOB, FakeClient, invoke
+from tests.support.records import mark_finished, mark_unfinished
 from tests.support.results.single_run import row_of, tables
 
 HERE = Path("results/reproduction-quick")
@@ -116,10 +116,10 @@ def test_fetched_results_are_unfinished_until_the_job_has_tried_all_runs(
     job = client.job(JOB)
     monkeypatch.setattr(client, "job", lambda _: job)
     job.status, job.driver_exit_code = status, code
-    progress_file.mark_unfinished(there)
+    mark_unfinished(there / "s")
     invoke("fetch", JOB)
     assert not is_finished(HERE / "s")
     job.status, job.driver_exit_code = JobStatus.FAILED, 1  # A run has failed.
-    progress_file.mark_finished(there)
+    mark_finished(there / "s")
     invoke("fetch", JOB)
     assert is_finished(HERE / "s")

@@ -215,15 +215,10 @@ def test_a_sample_that_lacks_the_slow_requests_is_not_shown() -> None:
     assert to_tables(measured).with_breakdown(config, without_new_leader).tables["phases"].empty
 
 
-@pytest.mark.parametrize(
-    ("module", "has_breakdown"),
-    [("chain", True), ("primary_backup", True), ("mencius_in_disguise", False)],
-)
-def test_a_users_protocol_has_a_breakdown_if_it_extends_a_built_in_replica(
-    module: str, *, has_breakdown: bool
-) -> None:
+@pytest.mark.parametrize("module", ["chain", "primary_backup", "turns"])
+def test_a_users_protocol_has_a_breakdown_if_it_extends_a_built_in_replica(module: str) -> None:
     phases = phases_ms(run(protocol=imported(f"tests.released.program.{module}:PROTOCOL")))
-    assert (phases["ordering"] > 9.9) == has_breakdown
+    assert phases["ordering"] > 9.9
 
 
 def test_a_protocol_that_skips_a_milestone_has_no_breakdown(

@@ -7,7 +7,7 @@ import pandas as pd
 import pytest
 
 from experiments.extras.calibration.measured import hosts_of
-from experiments.metrics.bottlenecks.host_resources import has_real_hosts, own_capacities
+from experiments.metrics.bottlenecks.host_resources import has_own_resources, own_capacities
 from experiments.metrics.node_usage import node_columns
 from experiments.schema.bottleneck_names import bottleneck_name
 from experiments.schema.rows import Run, is_external
@@ -164,7 +164,7 @@ def test_a_run_with_slow_hosts_records_the_limits_of_the_others() -> None:
 
 def test_a_protocol_on_real_hosts_is_not_an_external_system() -> None:
     run = run_with(QUOTA)
-    assert has_real_hosts(run)
+    assert has_own_resources(run)
     assert not is_external(run)
 
 

@@ -17,10 +17,11 @@ from experiments.runner.progress import monitor
 from experiments.runner.suite_run import Command
 from experiments.storage import progress_file, store
 from experiments.storage.journal import Row
-from experiments.storage.progress_file import PROGRESS_FILE, UNFINISHED_FILE, Progress
+from experiments.storage.progress_file import PROGRESS_FILE, Progress
 from experiments.suite import RunSpec, Suite
 from experiments.terminal import Terminal
 from tests.support.fake_backend import FakeBackend, use_fake_backends
+from tests.support.records import mark_unfinished
 
 FIRST = Suite(name="first", description="Two loads.", axes={"clients": [1, 2]})
 SECOND = Suite(name="second", description="Three loads.", axes={"clients": [1, 2, 3]})
@@ -151,8 +152,9 @@ def test_a_folder_is_marked_until_its_command_has_tried_all_runs(
 ) -> None:
     with pytest.raises(error):
         run_all(tmp_path, FIRST, SECOND, observers=[Ender(error)])
-    assert (tmp_path / UNFINISHED_FILE).exists()
+    assert not store.is_finished(tmp_path / "second")
     run_all(tmp_path, FIRST, SECOND)
+    assert all(store.is_finished(tmp_path / name) for name in ("first", "second"))
     assert {path.name for path in tmp_path.iterdir()} == {"first", "second"}
 
 
@@ -160,9 +162,10 @@ def test_a_folder_is_marked_until_its_command_has_tried_all_runs(
 @pytest.mark.usefixtures("made")
 def test_a_command_without_runs_removes_what_a_killed_one_has_left(tmp_path: Path) -> None:
     run_all(tmp_path, FIRST)
-    for name in (PROGRESS_FILE, UNFINISHED_FILE):
-        (tmp_path / name).touch()
+    (tmp_path / PROGRESS_FILE).touch()
+    mark_unfinished(tmp_path / "first")
     run_all(tmp_path, FIRST)
+    assert store.is_finished(tmp_path / "first")
     assert [path.name for path in tmp_path.iterdir()] == ["first"]
 
 

@@ -12,16 +12,14 @@ import pytest
 
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.errors import RunFailed
-from experiments.metrics.bottlenecks.evidence import EVIDENCE
 from experiments.metrics.run_result import RunResult
 from experiments.runner.events import Retrying, RunEvent, Started
-from experiments.runner.sweep import pending_runs, row_of, run_all
+from experiments.runner.sweep import pending_runs, run_all
 from experiments.schema.tables import EVENTS_COLUMNS
-from experiments.storage import environment, store
+from experiments.storage import store
 from experiments.storage.journal import Row
 from experiments.storage.store import CONFIGURATION_COLUMNS, FIRST_COLUMNS, ResultsWriter
 from experiments.suite import RunSpec, Suite, expand, load_suite
-from experiments.suite.revisions import NEW_SETTINGS
 from experiments.suite.run_config import RunConfig
 from tests.support.fake_backend import REQUESTS_PER_CLIENT_AND_BIN, FakeBackend, measured
 from tests.support.own_protocols import imported
@@ -371,41 +369,3 @@ def test_regions_are_one_point_however_they_are_written(tmp_path: Path) -> None:
     assert _again(tmp_path, "regions=paris tokyo 20", *settings) == 1
     for text in ("paris  tokyo 20", "paris tokyo 20.0", "paris tokyo 20ms,"):
         assert _again(tmp_path, f"regions={text}", *settings) == 0
-
-
-def test_results_of_the_release_stay_finished(tmp_path: Path) -> None:
-    """They have regions as they were typed, and no digests of a user's files."""
-    trace = tmp_path / "a.csv"
-    trace.write_text(TRACE)
-    base = {"service": "kv", "kv_trace": str(trace), "client_actors": 2}
-    typed, normal = (
-        Suite(name="s", base=base | {"regions": text}) for text in ("a b 20.0", "a b 20")
-    )
-    with ResultsWriter(tmp_path / "results", typed) as writer:
-        (run,) = expand(typed)
-        released = run._replace(
-            run_id=run.earlier_ids[-1], config=msgspec.structs.replace(run.config, own_files="")
-        )
-        row = row_of(typed, released, measured(released.config), environment.describe())
-        del row["own_files"], row["own_digests"]
-        writer.save_run(row, measured(released.config).tables)
-    with ResultsWriter(tmp_path / "results", normal) as writer:
-        assert pending_runs(typed, writer) == pending_runs(normal, writer) == []
-
-
-@pytest.mark.long
-def test_a_sweep_resumes_in_a_folder_whose_runs_have_no_bottleneck(tmp_path: Path) -> None:
-    """Earlier releases did not store it, so it is derived from their other columns."""
-    first, *others = expand(SUITE)
-    with ResultsWriter(tmp_path, SUITE) as writer, FakeBackend() as backend:
-        run_all(SUITE, [first], backend=backend, results=writer, observers=[])
-    path = tmp_path / store.RUNS_FILE
-    added = ["limited_by", "busiest_resource", *EVIDENCE, *NEW_SETTINGS]
-    pd.read_parquet(path).drop(columns=added).to_parquet(path)
-    with ResultsWriter(tmp_path, SUITE) as writer, FakeBackend() as backend:
-        assert pending_runs(SUITE, writer) == others
-        run_all(SUITE, others, backend=backend, results=writer, observers=[])
-        resumed = writer.table()
-    for table in (resumed, store.read_runs(tmp_path)):
-        assert [*table["limited_by"]] == ["clients"] * (1 + len(others))
-        assert [*table["tuned"]] == [""] * (1 + len(others))

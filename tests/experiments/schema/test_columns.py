@@ -50,7 +50,7 @@ def test_every_column_of_the_table_of_runs_is_described() -> None:
     with FakeBackend() as backend:
         run_all(suite, expand(suite), backend=backend, results=last_row)
     columns = [key for key in last_row.row if key not in RunConfig.__struct_fields__]
-    assert sorted(described("runs")) == sorted({*columns, "checksums"})
+    assert sorted(described("runs")) == sorted({*columns, "checksums", "in_last_suite"})
 
 
 @pytest.mark.parametrize("table", ["timeline", "latency", "events", "placement"])

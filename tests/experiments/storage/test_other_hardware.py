@@ -12,6 +12,7 @@ from dashboards.app.result_index import ResultIndex
 from experiments.analysis.sweep import Sweep
 from experiments.schema.validity import is_on_other_hardware, is_valid
 from experiments.storage import store
+from experiments.storage.other_hardware import invalidate_other_hardware
 from experiments.suite import Suite
 from experiments.text.headline import headline_of
 from experiments.text.summary import summarize
@@ -40,7 +41,7 @@ def resumed(before: dict[str, Any], after: dict[str, Any]) -> pd.DataFrame:
 
 
 def kept_apart(runs: pd.DataFrame) -> list[bool]:
-    return is_on_other_hardware(store.distinct(runs)).tolist()
+    return is_on_other_hardware(invalidate_other_hardware(runs, runs["run_id"])).tolist()
 
 
 @pytest.mark.parametrize(
@@ -105,9 +106,12 @@ def test_rates_do_not_outvote_the_peaks_that_they_were_derived_from() -> None:
     assert kept_apart(runs) == is_rate.tolist()
 
 
-def test_a_search_on_other_hardware_is_reported_beside_its_peaks() -> None:
+def test_a_search_on_other_hardware_is_reported_beside_its_peaks(tmp_path: Path) -> None:
     runs = resumed({"tuned": "clients", "peak_role": "trial"}, {"peak_role": "at", "host_cores": 2})
-    assert kept_apart(runs) == [True, True, False, False]
+    write_results(
+        tmp_path, runs, Suite(name="s", peak=True, axes={"protocol": ["jpaxos", "spaxos"]})
+    )
+    assert is_on_other_hardware(store.read_runs(tmp_path)).tolist() == [True, True, False, False]
 
 
 def test_the_last_suite_of_a_reused_folder_decides(tmp_path: Path) -> None:

@@ -74,14 +74,5 @@ def test_a_repeated_command_runs_nothing_again(folder: Path) -> None:
     before = pd.read_parquet(folder / "runs.parquet")
     result = _paxoscope("run", folder / "suite.toml", "--out", folder, "--no-report")
     assert result.exit_code == 0, result.output
-    assert "all runs are finished" in result.stdout
+    assert "Paxoscope 0.1.0" in result.stdout
     pd.testing.assert_frame_equal(pd.read_parquet(folder / "runs.parquet"), before)
-
-
-def test_a_current_suite_continues_a_released_folder_with_its_windows(
-    folder: Path, tmp_path: Path
-) -> None:
-    mine = shutil.copy(folder / "suite.toml", tmp_path / "mine.toml")
-    for _ in range(2):  # The first command stores the suite anew.
-        result = _paxoscope("run", mine, "--out", folder, "--no-report", "--set=revision=3")
-        assert "all runs are finished" in result.stdout

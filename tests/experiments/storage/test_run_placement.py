@@ -8,7 +8,7 @@ import pandas as pd
 
 from actors.cluster.demand import Place
 from actors.protocols.types import NodeId
-from experiments.jobs.run_download import download_runs
+from experiments.jobs.run_download import RemoteFolder, download_runs
 from experiments.storage import PlacedNode, Placement, read_placement, store
 from tests.support.fake_backend import measured
 from tests.support.results.single_run import CONFIG, SUITE, row_of
@@ -67,7 +67,7 @@ def test_a_download_has_the_placement(tmp_path: Path) -> None:
         return path.read_bytes() if path.is_file() else None
 
     write(tmp_path / "job")
-    download_runs(read, SUITE, tmp_path / "home")
+    download_runs(RemoteFolder(read), SUITE, tmp_path / "home")
     assert read_placement(tmp_path / "home", "placed").leader == 0
 
 

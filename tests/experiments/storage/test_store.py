@@ -13,11 +13,10 @@ import pytest
 
 from experiments.schema.tables import TABLES
 from experiments.storage import atomic_files, store
-from experiments.storage.store import ADDED_COLUMNS, ResultsWriter
+from experiments.storage.importer.rows import ADDED_COLUMNS
+from experiments.storage.store import ResultsWriter
 from experiments.storage.table_files import ResultsError, arrow, digests_of, encode
-from experiments.suite import Suite, expand, load_suite
-from experiments.suite.revisions import BEFORE_ADDED
-from experiments.suite.run_config import identity
+from experiments.suite import Suite, load_suite
 from tests.support.fake_backend import measured
 from tests.support.results.single_run import CONFIG, SUITE, row_of, tables
 
@@ -66,15 +65,10 @@ def test_a_stored_rounding_error_reads_as_0(tmp_path: Path, column: str) -> None
 
 
 def test_results_from_before_a_column_was_added_have_its_default(tmp_path: Path) -> None:
-    """The same suite can be resumed with them, because its runs keep their ids."""
-    (run, *_) = expand(SUITE)
-    row = row_of(run.run_id)
-    with ResultsWriter(tmp_path, SUITE) as writer:
-        writer.save_run({k: v for k, v in row.items() if k not in ADDED_COLUMNS}, tables())
+    _record(tmp_path, "a")
+    path = tmp_path / "runs.parquet"
+    pd.read_parquet(path).drop(columns=[*ADDED_COLUMNS]).to_parquet(path)
     assert store.read_runs(tmp_path)["regions"].tolist() == [""]
-    settings = msgspec.structs.asdict(run.config)
-    before = {key: value for key, value in settings.items() if key not in BEFORE_ADDED}
-    assert identity(msgspec.structs.replace(run.config, planned="")) == before
     with ResultsWriter(tmp_path, SUITE) as writer:
         writer.save_run(row_of("b", regions="aws-2020"), tables())
     assert store.read_runs(tmp_path)["regions"].tolist() == ["", "aws-2020"]
@@ -247,7 +241,12 @@ def test_a_lock_on_a_file_that_another_writer_has_removed_does_not_count(
 
 def test_only_results_remain_in_a_folder(tmp_path: Path) -> None:
     _record(tmp_path, "a")
-    assert {path.name for path in tmp_path.iterdir()} == {"suite.toml", "runs.parquet", *TABLES}
+    assert {path.name for path in tmp_path.iterdir()} == {
+        "suite.toml",
+        "record.json",
+        "runs.parquet",
+        *TABLES,
+    }
 
 
 def test_another_suite_is_refused(tmp_path: Path) -> None:
@@ -492,7 +491,7 @@ def test_tables_are_compatible_with_other_parquet_tools(tmp_path: Path) -> None:
     _record(tmp_path, "a")
     path, before = tmp_path / "runs.parquet", store.read_runs(tmp_path)
     table = pd.read_parquet(path)
-    pd.testing.assert_frame_equal(table, before)
+    pd.testing.assert_frame_equal(table.assign(in_last_suite=True), before)
     table.to_parquet(path)
     pd.testing.assert_frame_equal(store.read_runs(tmp_path), before)
 
@@ -532,11 +531,11 @@ def test_a_full_disk_leaves_earlier_results_unchanged(
 def test_the_table_of_runs_keeps_its_column_order_and_integers(tmp_path: Path) -> None:
     """Even if a folder is written in several sessions, and later rows have more columns."""
     _record(tmp_path, "a", "b")
-    before = store.read_runs(tmp_path)
+    before = store.all_runs(tmp_path)
     with ResultsWriter(tmp_path, SUITE) as writer:
         writer.save_run(row_of("c") | {"later_version": "1.0"}, measured(CONFIG).tables)
         assert list(writer.rows()) == ["a", "b", "c"]
-    after = store.read_runs(tmp_path)
+    after = store.all_runs(tmp_path)
     assert [*after.columns] == [*before.columns[:-1], "later_version", "checksums"]
     assert (after.dtypes[before.columns] == before.dtypes).all()
     assert list(after["later_version"].notna()) == [False, False, True]

@@ -5,9 +5,7 @@ from pathlib import Path
 import pytest
 
 import paxoscope
-from experiments.analysis.last_suite import is_of_last_suite
 from experiments.analysis.variation import swept_settings
-from experiments.runner.preparation import prepare_sweep
 from experiments.storage import store
 from experiments.suite import Suite
 from experiments.suite.run_config import RunConfig, first_conflict
@@ -57,25 +55,10 @@ def test_each_disk_adds_its_sync_time_and_is_the_only_varied_setting(tmp_path: P
 
 
 @pytest.mark.system
-def test_an_older_folder_keeps_its_runs_and_their_meaning(tmp_path: Path) -> None:
-    before = run(tmp_path, disk="ssd", revision=3)
-    after = run(tmp_path, disk="ssd")
-    assert list(after["run_id"]) == list(before["run_id"])
-    assert list(after["crash_model"]) == ["crash_stop"]
-
-
-@pytest.mark.system
-def test_the_first_disk_in_an_older_folder_is_used(tmp_path: Path) -> None:
-    run(tmp_path, revision=3)
-    suite = prepare_sweep(Suite(name="a", base={"disk": "ssd"}), tmp_path / "out").suite
-    assert next(suite.points()).crash_model == "full"
-
-
-@pytest.mark.system
 def test_a_dropped_override_no_longer_belongs_to_the_last_suite(tmp_path: Path) -> None:
     run(tmp_path, disk="ssd", crash_model="crash_stop")
     runs = run(tmp_path, disk="ssd")
-    assert list(runs[is_of_last_suite(runs, tmp_path / "out")]["crash_model"]) == ["full"]
+    assert list(runs[runs["in_last_suite"]]["crash_model"]) == ["full"]
 
 
 @pytest.mark.system

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from experiments.suite.run_config import RunConfig, check_setting, conflicts, identity
+from experiments.suite.run_config import RunConfig, conflicts
 from tests.support.simulated import point
 
 
@@ -38,8 +38,3 @@ def test_the_scans_of_a_named_workload_are_refused() -> None:
 def test_a_trace_without_scans_may_have_groups(tmp_path: Path) -> None:
     (trace := tmp_path / "trace.csv").write_text("operation,key,size\nput,a,10\nget,a,0\n")
     assert not [*conflicts(RunConfig(groups=3, service="kv", kv_trace=str(trace)))]
-
-
-def test_one_group_does_not_change_the_identity_of_a_run() -> None:
-    assert not {"groups", "group_replicas"} & identity(RunConfig()).keys()
-    assert identity(RunConfig(groups=check_setting("groups", "one per host")))["groups"] == 0

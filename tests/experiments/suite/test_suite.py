@@ -250,7 +250,7 @@ FILE_ERRORS = {
         "repeat: must be one of name, description, subject, measure, percentile, repeats, "
         "precision, repeats_max, peak, "
         "loads_below_peak, load, reference_rate_rps, p99_limit_ms, fills_link, fills_cpu, "
-        "survey, revision, "
+        "survey, "
         "p99_ms_max, base, axes, cases; did you mean repeats?"
     ),
     "[base]\nrepeats = 2": "repeats: belongs at the top of the file, above [base]",
@@ -279,7 +279,7 @@ FILE_ERRORS = {
         "case: must be one of name, description, subject, measure, percentile, repeats, precision, "
         "repeats_max, peak, "
         "loads_below_peak, load, reference_rate_rps, p99_limit_ms, fills_link, fills_cpu, "
-        "survey, revision, "
+        "survey, "
         "p99_ms_max, base, axes, cases; did you mean cases?"
     ),
     "[base]\nprotocol = jpaxos": (
@@ -687,7 +687,7 @@ def test_runs_take_as_long_as_needed_with_a_precision_unless_told_otherwise() ->
 def test_finished_fixed_length_runs_count_towards_a_precision() -> None:
     fixed = Suite(name="s", repeats=2)
     exact = replace(fixed, precision=5.0)
-    assert {(run.run_id,) for run in expand(fixed)} < {run.earlier_ids for run in expand(exact)}
+    assert {run.run_id for run in expand(fixed)} < {run.full_length_id for run in expand(exact)}
     assert not {run.run_id for run in expand(fixed)} & {run.run_id for run in expand(exact)}
 
 

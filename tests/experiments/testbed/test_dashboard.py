@@ -19,7 +19,7 @@ from playwright.sync_api import Page, expect
 
 from experiments.jobs.job_file import read_jobs
 from experiments.storage import store
-from experiments.storage.completeness import is_finished
+from experiments.storage.store import is_finished
 from experiments.testbed.testbed import Testbed
 from tests.dashboards.app.browsing import CHROMIUM, VIEWPORT, chromium
 from tests.support.pages.dashboard_server import Command, with_token

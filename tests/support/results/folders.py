@@ -2,16 +2,20 @@
 
 import json
 from collections.abc import Sequence
+from contextlib import suppress
 from pathlib import Path
 
 import pandas as pd
 import pyarrow.compute as pc
 
 from experiments.schema.tables import TABLES
+from experiments.storage import REVISION, ResultsError, revision_of
 from experiments.storage.atomic_files import replace_files
-from experiments.storage.store import RUNS_FILE, ResultsWriter
+from experiments.storage.importer.records import imported_record
+from experiments.storage.store import RUNS_FILE, ResultsWriter, all_runs
 from experiments.storage.table_files import arrow, encode
 from experiments.suite import Suite
+from tests.support.records import change_record
 from tests.support.results.result_set import counters_of, runs_of
 
 SYNTHETIC = Suite(name="synthetic")
@@ -53,13 +57,17 @@ def write_results(
         for run_id in runs["run_id"]:
             of_run = rows.filter(pc.equal(rows["run_id"], run_id))
             files[folder / name / f"{run_id}.parquet"] = of_run
-    with ResultsWriter(folder, suite):
+    with ResultsWriter(folder, suite) as results:
         replace_files({path: encode(table) for path, table in files.items()}, folder)
+        with suppress(ResultsError):  # Some tests write tables that cannot be read.
+            derived = imported_record(folder, all_runs(folder), suite, revision_of(REVISION))
+            results.decide(asked=derived.asked, replaced=derived.replaced)
 
 
 def write_suite(folder: Path, name: str, runs: pd.DataFrame, **tables: pd.DataFrame) -> None:
     """Write the results of a suite like a reproduction."""
     write_results(folder / name, runs.assign(suite=name), Suite(name=name), **tables)
+    change_record(folder / name, asked=frozenset(runs["run_id"]))
 
 
 def write_reproduction(root: Path, name: str = "rep", clients: Sequence[int] = (10, 100)) -> Path:

@@ -14,8 +14,8 @@ from experiments.metrics.bottlenecks.detection import with_bottlenecks
 from experiments.metrics.run_metrics import OPERATIONS, run_metrics
 from experiments.schema.measures import DOWNTIMES
 from experiments.schema.tables import EVENTS_COLUMNS, LATENCY_COLUMNS, TIMELINE_COLUMNS
+from experiments.storage import REVISION
 from experiments.storage.store import RESULTS_FORMAT
-from experiments.suite.revisions import REVISION
 from experiments.suite.run_config import RunConfig
 
 BIN_S = 0.1

@@ -5,7 +5,7 @@ import pandas as pd
 
 from experiments.metrics.bottlenecks.evidence import EVIDENCE
 from experiments.schema.tables import TABLES
-from experiments.storage import store
+from experiments.storage.importer.rows import ADDED_COLUMNS
 from experiments.storage.journal import Row
 from experiments.storage.store import RESULTS_FORMAT, RUNS_COLUMNS
 from experiments.suite import Suite
@@ -17,7 +17,7 @@ CONFIG = RunConfig(clients=2, warmup_s=0.0, duration_s=0.1, cooldown_s=0.1, faul
 
 
 def row_of(run_id: str, **values: object) -> Row:
-    row: Row = {**store.ADDED_COLUMNS, **dict.fromkeys(RUNS_COLUMNS, 1.0)}
+    row: Row = {**ADDED_COLUMNS, **dict.fromkeys(RUNS_COLUMNS, 1.0)}
     del row["checksums"]  # The writer adds them.
     row |= dict.fromkeys(("bottleneck", "started_at", "cpu_model", "os", "commit"), "x")
     row |= dict.fromkeys(("paxoscope_version", "python_version", "ray_version"), "x")

@@ -21,7 +21,7 @@ from experiments.cli.app import app
 from experiments.errors import ConnectionFailed, InputError
 from experiments.jobs import job_file
 from experiments.storage import store
-from experiments.storage.completeness import is_finished
+from experiments.storage.store import is_finished
 from experiments.suite import Suite, load_suite
 from experiments.suite.definition import Survey
 from tests.support.fake_job_client import ADDRESS, JOB, FakeClient
@@ -328,7 +328,7 @@ def test_a_job_with_missing_results_is_reported_and_offered_again(lab: Lab, lost
     lab.client.status = JobStatus.SUCCEEDED
     cluster_jobs.fetch(lab.results, JOB)
     wait_until(lambda: [row["has_failed"] for row in lab.rows()] == [True])
-    assert not is_finished(lab.folder)
+    assert activity.unfinished_folders(lab.results, []) == ["tiny"]
     assert "Fetch again" in texts(cluster_jobs.job_list(lab.results))
     aside.rename(path)
     lab.follow()

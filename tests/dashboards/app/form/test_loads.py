@@ -127,7 +127,7 @@ def test_the_setting_that_leaves_no_peak_has_the_error(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(
     ("settings", "runs"),
-    [({}, 15), ({"protocol": "jpaxos"}, 6), ({"replicas": [3, 5]}, 12), ({RATE: [100, 200]}, 6)],
+    [({}, 13), ({"protocol": "jpaxos"}, 5), ({"replicas": [3, 5]}, 8), ({RATE: [100, 200]}, 6)],
 )
 def test_the_run_count_covers_the_peaks_and_their_rates(
     settings: dict[str, Any], runs: int

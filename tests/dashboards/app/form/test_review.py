@@ -101,12 +101,11 @@ def test_a_folder_is_continued_only_with_all_its_points(tmp_path: Path) -> None:
 
 
 def test_what_the_form_cannot_edit_is_kept_and_named(tmp_path: Path) -> None:
-    suite = replace(load_suite("raft_relief"), name="old", revision=0, p99_ms_max=7.0)
+    suite = replace(load_suite("raft_relief"), name="old", p99_ms_max=7.0)
     origin = stored(tmp_path / "old", suite)
     result = edited(origin, tmp_path, name="old")
     assert result.suite == suite
     notes = " ".join(explanations.notes(origin, result))
-    assert "revision" in notes
     assert "p99_ms_max" in notes
 
 

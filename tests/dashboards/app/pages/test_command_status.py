@@ -20,6 +20,7 @@ from experiments.suite import Suite
 from tests.dashboards.app.browsing import TRACES, open_site
 from tests.support.page_content import links, texts
 from tests.support.progress import PROGRESS, RUN, moment
+from tests.support.records import mark_finished, mark_unfinished
 from tests.support.results.folders import SMALL, write_reproduction, write_results
 from tests.support.sweeps import speedup_by_hosts, sweep_of
 
@@ -45,13 +46,13 @@ def results(tmp_path: Path) -> ResultIndex:
 def begin(folder: Path, suite: Suite = SUITE) -> None:
     """Write what a command in a terminal writes before its first run has finished."""
     with ResultsWriter(folder, suite):
-        progress_file.mark_unfinished(folder)
+        mark_unfinished(folder)
     run = replace(RUN, moments=(moment(0.5), moment(1.0)))
     progress_file.write(folder, replace(PROGRESS, suite=suite.name, run=run))
 
 
 def finish(folder: Path) -> None:
-    progress_file.mark_finished(folder)
+    mark_finished(folder)
     (folder / PROGRESS_FILE).unlink()
 
 

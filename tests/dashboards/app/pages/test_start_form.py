@@ -13,19 +13,20 @@ from msgspec.structs import replace
 
 from dashboards.app import activity, form_links, server, server_pipe, tasks
 from dashboards.app.components import warnings_alert
-from dashboards.app.form import size
+from dashboards.app.form import origins, size
 from dashboards.app.form.fields import Entry
 from dashboards.app.form.origins import EXAMPLE
 from dashboards.app.form.review import ready_to_start, review
 from dashboards.app.form_links import FormQuery
 from dashboards.app.result_index import ResultIndex
 from experiments.analysis.warnings.result_checks import group_by_rule
-from experiments.storage import progress_file
+from experiments.storage import read_notes, read_suite
 from experiments.storage.store import SUITE_FILE, ResultsWriter
 from experiments.suite import built_in_suites, expand, load_suite
 from experiments.suite.subjects import QUESTIONS
 from tests.support.page_content import links, texts
 from tests.support.pages.dashboard_server import PUBLIC
+from tests.support.records import mark_unfinished
 
 
 @pytest.fixture
@@ -104,10 +105,36 @@ def test_adding_points_keeps_the_description_and_the_finished_runs(
         finished, replace(load_suite(str(finished / SUITE_FILE)), description="Why")
     ):
         pass
-    address = form_links.add_points_path("mine")
+    address = form_links.add_points_path(results, "mine")
     suite, destination = ready_to_start(opened(results, f"{address}&clients=10,+30,+100"))
     assert (suite.description, destination.folder) == ("Why", "mine")
     assert len({run.run_id for run in expand(suite)} - destination.finished_ids) == 2
+
+
+def test_a_default_is_a_value_to_which_points_can_be_added(results: ResultIndex) -> None:
+    with ResultsWriter(results.root / "leader_failure", load_suite("leader_failure")):
+        pass
+    origin = origins.stored(results.root / "leader_failure", "leader_failure")
+    for hosts, is_continued in (("3, 5", True), ("5, 7", False)):
+        entries = origin.entries_with({"name": "leader_failure", "replicas": hosts})
+        destination = review(origin, entries, results.root).destination
+        assert bool(destination and destination.continued) == is_continued
+
+
+def test_a_sweep_that_gains_its_reruns_points_keeps_its_description_and_no_parent(
+    results: ResultIndex, finished: Path
+) -> None:
+    suite = load_suite(str(finished / SUITE_FILE))
+    with ResultsWriter(finished, replace(suite, description="Why")):
+        pass
+    rerun = shutil.copytree(finished, results.root / "rerun")
+    with ResultsWriter(
+        rerun, load_suite(str(rerun / SUITE_FILE), ["clients=[10,30,100]", "description="])
+    ):
+        pass
+    suite, destination = ready_to_start(opened(results, "/start?folder=rerun&name=mine"))
+    activity.start_suite(results, suite, destination.folder, parent="rerun")
+    assert (read_suite(finished)["description"], read_notes(finished).parent) == ("Why", "")
 
 
 def test_the_server_starts_nothing_that_the_form_would_refuse(results: ResultIndex) -> None:
@@ -169,7 +196,7 @@ def test_a_finished_sweep_is_run_again_in_a_new_folder_or_repeated_in_its_own(
     assert same_folder.folder == finished.name
     missing = size.missing_runs(more, same_folder)
     assert {run.repeat for run in missing} == {1, 2}
-    progress_file.mark_unfinished(finished)
+    mark_unfinished(finished)
     assert form_links.change_button(results, finished.name) == []
 
 
@@ -195,7 +222,9 @@ def test_the_form_says_that_earlier_runs_of_a_folder_are_left_out(
     results: ResultIndex, finished: Path
 ) -> None:
     assert "earlier settings" not in texts(server.PAGES["/start"].layout(results, "folder=mine"))
-    with ResultsWriter(finished, load_suite(str(finished / SUITE_FILE), ["clients=10"])):
+    narrowed = load_suite(str(finished / SUITE_FILE), ["clients=10"])
+    with ResultsWriter(finished, narrowed) as writer:
+        writer.ask(expand(narrowed))
         assert "earlier settings" in texts(server.PAGES["/start"].layout(results, "folder=mine"))
 
 

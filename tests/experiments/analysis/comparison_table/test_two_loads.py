@@ -55,10 +55,10 @@ def test_a_stale_rate_that_only_some_protocols_have_is_not_the_reference() -> No
     assert list(as_frame(Sweep(runs).table())["latency_at_arrival_rate_rps"]) == [100, 100]
 
 
-@pytest.mark.parametrize(("preferred_rps", "rate_rps"), [(0, 100), (140, 140), (250, 100)])
-def test_the_peaks_pick_the_reference_in_a_reused_folder(preferred_rps, rate_rps) -> None:
+@pytest.mark.parametrize(("recorded_rps", "rate_rps"), [(0, 20), (140, 140), (7, 20)])
+def test_the_record_picks_the_reference_in_a_reused_folder(recorded_rps, rate_rps) -> None:
     runs = auto(lambda **_: dict.fromkeys([20, 100, 140, 250], 10.0))
-    suite_order.remember(runs, {"load": "auto", "reference_rate_rps": preferred_rps})
+    suite_order.remember(runs, {"load": "auto"}, recorded_rps)
     assert set(as_frame(Sweep(runs).table())["latency_at_arrival_rate_rps"]) == {rate_rps}
 
 

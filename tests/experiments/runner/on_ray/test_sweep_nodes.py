@@ -16,7 +16,7 @@ from actors.cluster.node_locks import NodeLocks
 from actors.protocols.types import NodeId
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.errors import ConnectionFailed, RunFailed
-from experiments.jobs.run_download import download_runs
+from experiments.jobs.run_download import RemoteFolder, download_runs
 from experiments.metrics.run_result import RunResult
 from experiments.runner.on_ray.placement_floor import PlacementFloor
 from experiments.runner.on_ray.ray_backend import NODE_LOSSES_MAX, RayBackend
@@ -178,7 +178,7 @@ def test_a_download_replaces_a_misplaced_run(tmp_path: Path) -> None:
 
     store_runs(tmp_path / "job", 3, 3)
     store_runs(tmp_path / "home", 3, 2)
-    assert download_runs(read, SUITE, tmp_path / "home").runs == 1
+    assert download_runs(RemoteFolder(read), SUITE, tmp_path / "home").runs == 1
     assert store.read_runs(tmp_path / "home")["nodes"].to_list() == [3, 3]
 
 

@@ -1,7 +1,6 @@
 """The clients of an open loop are a pool: it is sized automatically, or named if too small."""
 
 import pytest
-from msgspec.structs import replace
 
 import paxoscope
 from experiments.analysis.sweep import Sweep
@@ -9,7 +8,6 @@ from experiments.analysis.warnings.result_checks import group_by_rule
 from experiments.runner.planning.windows import with_planned_windows
 from experiments.schema.bottleneck import Bottleneck
 from experiments.suite import parse
-from experiments.suite.revisions import upgraded
 
 WAN = {"backend": "simulation", "network_delay_ms": 50, "arrival_rate_rps": 20_000}
 
@@ -24,12 +22,6 @@ def test_the_pool_holds_the_requests_in_flight_by_littles_law() -> None:
 
 def test_a_given_pool_stays() -> None:
     assert pool(parse({"name": "x", "base": WAN | {"clients": 3}})) == 3
-
-
-def test_a_stored_suite_keeps_its_pool() -> None:
-    stored = {"name": "x", "revision": 4, "base": WAN}
-    assert pool(parse(upgraded(stored))) == 1000
-    assert pool(replace(parse(stored), revision=5)) > 1000
 
 
 @pytest.mark.system

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from experiments.runner.planning.rates import at_rate, curve_rates_rps
 from experiments.runner.search.peak_settings import TUNED
-from experiments.storage.half_peak_rate import half_peak_rate_rps
+from experiments.schema.rates import half_peak_rate_rps
 from experiments.suite.run_config import RunConfig, conflicts
 
 PEAK = RunConfig(
@@ -29,7 +29,9 @@ PEAK = RunConfig(
     ("peaks_rps", "rate_rps"),
     [([1540, 6240], 500), ([6240, 1000], 500), ([999], 200), ([2000], 1000), ([1.5], 0.5)],
 )
-def test_the_rate_of_1_1_is_round_and_at_most_half_the_lowest_peak(peaks_rps, rate_rps) -> None:
+def test_the_highest_reference_rate_is_round_and_at_most_half_the_lowest_peak(
+    peaks_rps, rate_rps
+) -> None:
     assert half_peak_rate_rps(peaks_rps) == rate_rps
 
 

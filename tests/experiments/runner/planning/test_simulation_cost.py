@@ -23,16 +23,15 @@ def estimate_s(**settings: Any) -> float:
     [
         ({"protocol": "jpaxos", "clients": 100}, (0.43624001555, 11.7)),
         ({"protocol": "spaxos", "replicas": 5, "request_bytes": 4096}, (2.464721026, 327.4)),
-        ({"service": "kv", "arrival_rate_rps": 300}, (15.059144917, 75.4)),
+        ({"service": "kv", "arrival_rate_rps": 300, "clients": 1000}, (15.059144917, 75.4)),
         ({"protocol": "raft", "groups": 3}, (0.84322851242, 15.2)),
     ],
 )
-def test_the_costs_that_results_depend_on_change_only_with_the_revision(
+def test_the_costs_that_results_depend_on_do_not_change_unnoticed(
     settings: dict, expected: tuple[float, float]
 ) -> None:
-    """A new revision may add its own values. Suites of earlier ones must keep these."""
     base = {"backend": "simulation", "profile": "ethernet-10mbit", **settings}
-    (point,) = parse({"name": "cost", "revision": 4, "base": base}).points()
+    (point,) = parse({"name": "cost", "base": base}).points()
     assert (cpu_s(point), longest_s(with_planned_windows(point))) == pytest.approx(
         expected, rel=1e-9
     )

@@ -64,11 +64,6 @@ def test_the_id_of_a_run_does_not_depend_on_what_was_planned() -> None:
     assert run_of(suite, replace(planned, planned="")).run_id != run_of(suite, config).run_id
 
 
-def test_a_suite_of_an_earlier_revision_keeps_its_window_and_its_length() -> None:
-    (config,) = parse({"name": "old", "revision": 2, "base": {"backend": "simulation"}}).points()
-    assert (with_planned_windows(config).window, config.run_length) == (2, "fixed")
-
-
 @pytest.mark.parametrize("name", ["srds12_unloaded", "srds12_on_ray", "leader_crash", "failover"])
 def test_nothing_is_planned_in_the_suites_of_the_paper(name: str) -> None:
     assert not any(config.planned for config in load_suite(name).points())

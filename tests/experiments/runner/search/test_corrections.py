@@ -43,7 +43,7 @@ def test_a_backlog_from_the_warm_up_is_corrected(hosts) -> None:
         return served(config, 22_000 if has_backlog else None)
 
     hosts.behave = behave
-    results = hosts.run(protocol="jpaxos")
+    results = hosts.run(protocol="jpaxos", reference_rate_rps=20_000)
     assert results.runs.query("arrival_rate_rps == 20_000")["warmup_s"].min() >= 3
     assert "draining-backlog" not in set(results.warnings["rule"])
 

@@ -50,19 +50,15 @@ def rates_by_point(peaks_rps, axes=BOTH, **top_level):
 
 
 def test_protocols_alone_get_whole_curves() -> None:
-    shared = [0, 100, 200, 360, 480, 540]
+    shared = [0, 100, 360, 480, 540]
     assert rates_by_point([600, 1200]) == [shared, [*shared, 720, 960, 1080]]
 
 
-def test_a_sweep_over_another_setting_gets_the_light_rate_and_that_of_1_1() -> None:
+def test_a_sweep_over_another_setting_gets_only_the_light_rate() -> None:
     """Five JPaxos hosts carry 300 unbatched requests/s, a third of which is the light rate."""
     axes = BOTH | {"replicas": [3, 5]}
     assert rates_by_point([600, 300, 1200, 1200], axes) == [[0, 100]] * 4
-    assert rates_by_point([600, 450, 1200, 1200], axes) == [[0, 100, 200]] * 4
-
-
-def test_a_folder_of_release_1_1_keeps_its_rule() -> None:
-    assert rates_by_point([600], {"protocol": ["jpaxos"]}, revision=7) == [[0, 200, 360, 480, 540]]
+    assert rates_by_point([600, 450, 1200, 1200], axes) == [[0, 100]] * 4
 
 
 def test_given_rates_replace_the_automatic_ones() -> None:
@@ -71,7 +67,7 @@ def test_given_rates_replace_the_automatic_ones() -> None:
 
 
 def test_a_failed_search_gets_no_rates_and_does_not_lower_the_others() -> None:
-    assert rates_by_point([0, 1200]) == [[0], [0, 200, 500, 720, 960, 1080]]
+    assert rates_by_point([0, 1200]) == [[0], [0, 200, 720, 960, 1080]]
 
 
 def test_a_suite_can_keep_an_earlier_reference_rate() -> None:
@@ -80,7 +76,7 @@ def test_a_suite_can_keep_an_earlier_reference_rate() -> None:
 
 def test_the_forecast_counts_the_open_loops_before_any_peak_is_known() -> None:
     suite = parse({"name": "x", "load": "auto", "repeats": 2, "base": HOSTS, "axes": BOTH})
-    assert sum(each.runs for each in forecast_of(suite)) == 2 * (2 + 5 + 8)
+    assert sum(each.runs for each in forecast_of(suite)) == 2 * (2 + 4 + 7)
 
 
 def test_an_override_of_the_load_replaces_the_clients_and_the_reverse() -> None:

@@ -13,7 +13,7 @@ from experiments.metrics.run_result import RunResult
 from experiments.runner.planning.windows import unbatched_capacity_rps
 from experiments.runner.search.light_rate import unbatched_share
 from experiments.storage import store
-from experiments.storage.settled import SETTLED_FILE
+from experiments.storage.record import RECORD_FILE
 from experiments.suite.run_config import BIN_S
 from tests import released
 from tests.properties.drawn import row
@@ -48,10 +48,10 @@ def price_rate_rps(results) -> float:
     return rate_rps
 
 
-def test_real_hosts_start_at_a_rate_that_needs_no_batches_and_get_the_rate_of_1_1(hosts) -> None:
+def test_real_hosts_start_at_a_rate_that_needs_no_batches(hosts) -> None:
     """Unbatched, a leader of five handles about 200 µs of messages per request."""
     assert price_rate_rps(hosts.run(**TWO_SIZES)) == 1000
-    assert rates_rps(hosts) == [1000, 20_000]
+    assert rates_rps(hosts) == [1000]
 
 
 def test_a_quota_lowers_that_rate_in_proportion(hosts) -> None:
@@ -59,7 +59,7 @@ def test_a_quota_lowers_that_rate_in_proportion(hosts) -> None:
     assert rates_rps(hosts)[0] == 100
 
 
-@pytest.mark.parametrize(("quota_cores", "rates"), [(0.1, 5), (0.05, 2)])
+@pytest.mark.parametrize(("quota_cores", "rates"), [(0.1, 4), (0.05, 1)])
 def test_a_tiny_quota_gets_no_whole_curve(hosts, quota_cores, rates) -> None:
     hosts.run(protocol="jpaxos", soft_quota_cores=quota_cores)
     assert len(rates_rps(hosts)) == rates
@@ -72,13 +72,13 @@ def test_a_saturated_quota_is_busy_however_much_of_it_is_idle_overhead() -> None
     assert is_busy(cpu | {"busiest_share": 1.0, "host_cores": 0.01})
 
 
-def test_a_busy_rate_is_lowered_by_its_own_utilization_and_then_hidden(hosts) -> None:
+def test_a_busy_rate_is_lowered_by_its_own_utilization(hosts) -> None:
     hosts.behave = with_cpu(lambda rate_rps: min(0.99, rate_rps / 2500))
     results = hosts.run(**TWO_SIZES)
-    assert rates_rps(hosts) == [1000, 500, 20_000]
+    assert rates_rps(hosts) == [1000, 500]
     for each in (results, paxoscope.load(hosts.folder)):
         assert price_rate_rps(each) == 500
-        assert set(each.runs["arrival_rate_rps"]) == {0, 500, 20_000}
+        assert set(each.runs["arrival_rate_rps"]) == {0, 500, 1000}
         assert "†" not in "".join(each.table()["latency_ms_p50_marks"])
 
 
@@ -91,7 +91,7 @@ def test_batches_hide_how_busy_a_real_event_loop_would_be() -> None:
 def test_hosts_that_stay_busy_keep_the_third_rate_with_a_mark(hosts) -> None:
     hosts.behave = with_cpu(lambda _: 0.9)
     results = hosts.run(**TWO_SIZES)
-    assert rates_rps(hosts) == [1000, 200, 50, 20_000]
+    assert rates_rps(hosts) == [1000, 200, 50]
     assert price_rate_rps(results) == 50
     assert "†" in "".join(results.table()["latency_vs_first_marks"])
 
@@ -144,7 +144,7 @@ def test_neither_an_interrupted_command_nor_a_lost_record_moves_the_price(hosts)
     with pytest.raises(KeyboardInterrupt):
         hosts.run(**TWO_SIZES, arrival_rate_rps=100)
     assert price_rate_rps(hosts.run(**TWO_SIZES)) == 1000
-    (hosts.folder / SETTLED_FILE).unlink()
+    (hosts.folder / RECORD_FILE).unlink()
     assert price_rate_rps(paxoscope.load(hosts.folder)) == 1000
 
 
@@ -172,7 +172,7 @@ def test_the_unbatched_capacity_predicts_the_utilization_at_light_load(protocol)
 
 
 def test_a_latency_regression_against_a_baseline_of_1_1_fails(tmp_path: Path) -> None:
-    """The baseline's only rate is 50 requests/s, and the new sweep's price is at a lower one."""
+    """The baseline's reference rate is 50 requests/s, and the new sweep's is lower."""
     baseline = shutil.copytree(
         Path(released.__file__).with_name("results-842ce57e"), tmp_path / "a"
     )
@@ -184,7 +184,6 @@ def test_a_latency_regression_against_a_baseline_of_1_1_fails(tmp_path: Path) ->
     assert compared.exit_code == 1
     points = regressions.compare(store.read_runs(baseline), results.runs)
     worse = points[points["verdict"] == "worse"]
-    assert list(worse["arrival_rate_rps"]) == [50]
     assert list(worse["latency_ms_p99_verdict"]) == ["worse"]
 
 

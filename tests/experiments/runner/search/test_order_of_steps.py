@@ -32,15 +32,14 @@ def test_rates_follow_the_confirmed_peak_and_not_a_lucky_trial(hosts) -> None:
         config, 1.6 * capacity_rps(config) if config.peak_role == "trial" else None
     )
     (peak_rps,) = hosts.run(protocol="jpaxos").table()["throughput_rps"]
-    shares = [rate_rps / peak_rps for rate_rps in rates_rps(hosts)[2:]]
+    shares = [rate_rps / peak_rps for rate_rps in rates_rps(hosts)[1:]]
     assert shares == pytest.approx([0.6, 0.8, 0.9], rel=0.02)
 
 
 def test_only_rates_up_to_half_the_peak_leave_their_windows_to_pilots(hosts) -> None:
     hosts.run(protocol="jpaxos")
-    peak, reference, of_1_1, *others = (each for each in hosts.ran if each.peak_role != "trial")
+    peak, reference, *others = (each for each in hosts.ran if each.peak_role != "trial")
     assert reference.planned
-    assert of_1_1.planned
     assert {(each.planned, each.window) for each in others} == {("", peak.window)}
 
 
@@ -66,7 +65,7 @@ def test_no_rate_exceeds_the_median_of_a_peak_whose_first_run_was_lucky(hosts) -
 def test_a_curve_ends_at_its_first_overload_without_advice_on_the_rate(hosts) -> None:
     hosts.behave = lambda config: served(config, min(config.arrival_rate_rps, 22_000) or None)
     results = hosts.run(protocol="jpaxos")
-    assert rates_rps(hosts) == [2000, 20_000, 27_000]
+    assert rates_rps(hosts) == [2000, 27_000]
     assert set(results.warnings["rule"]) == {"end-of-curve", "few-repeats"}
 
 
@@ -75,7 +74,7 @@ def test_a_backlog_that_never_drains_ends_the_curve_without_another_attempt(host
         config, waiting=4 * config.clients * (config.arrival_rate_rps > 22_000)
     )
     results = hosts.run(protocol="jpaxos")
-    assert rates_rps(hosts) == [2000, 20_000, 27_000]
+    assert rates_rps(hosts) == [2000, 27_000]
     assert set(results.warnings["rule"]) == {"end-of-curve", "few-repeats"}
 
 

@@ -9,7 +9,6 @@ import paxoscope
 from actors.protocols.clients.latency_histogram import buckets_of
 from experiments.cli import tune
 from experiments.errors import EXIT_FAILED
-from experiments.runner import sweep
 from experiments.runner.progress.suite_estimate import forecast_of
 from experiments.suite import load_suite
 from tests.support.fake_real_hosts import IDLE_MS, PEAKS_RPS, queueing, served
@@ -53,7 +52,7 @@ def test_the_progress_expects_the_probes_before_they_are_chosen(hosts, capsys) -
 
 def test_an_impossible_limit_costs_one_run_and_dropping_it_restores_the_peak(hosts) -> None:
     hosts.behave = queueing
-    before = hosts.run(protocol="jpaxos").table(by_load=True)
+    before = hosts.run(protocol="jpaxos").table()
     results = hosts.run(protocol="jpaxos", p99_limit_ms=1)
     assert len(hosts.ran) == 1
     assert results.table()["throughput_rps"].isna().all()
@@ -61,7 +60,7 @@ def test_an_impossible_limit_costs_one_run_and_dropping_it_restores_the_peak(hos
     assert results.report().is_file()
     assert results.latex_table()
     assert all(results.figure(name).data for name in results.figures)
-    assert hosts.run(protocol="jpaxos").table(by_load=True).equals(before)
+    assert hosts.run(protocol="jpaxos").table().equals(before)
 
 
 def test_a_failed_probe_leaves_a_bound_until_the_sweep_resumes(hosts) -> None:
@@ -75,16 +74,6 @@ def test_a_failed_probe_leaves_a_bound_until_the_sweep_resumes(hosts) -> None:
     assert "\N{GREATER-THAN OR EQUAL TO}" in marks
     hosts.behave = queueing
     assert_highest_rates(hosts.run(protocol="jpaxos", p99_limit_ms=7), 7)
-
-
-def test_a_folder_that_release_1_0_has_tuned_keeps_its_load(hosts, monkeypatch) -> None:
-    settings = {"protocol": "jpaxos", "window": [1, 8]}
-    options = {"p99_ms": 500, "trials": 5, "out": hosts.folder, "address": "local"}
-    with monkeypatch.context() as release_1_0:
-        release_1_0.setattr(sweep, "REVISION", 6)
-        tune.run("real_hosts", settings | {"load": "", "revision": 6}, **options)
-    assert tune.run("real_hosts", settings, **options) == 0
-    assert len(hosts.ran) == 2
 
 
 def test_a_folder_that_was_tuned_at_a_fixed_load_can_switch_to_an_automatic_one(hosts) -> None:

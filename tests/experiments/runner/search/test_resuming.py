@@ -1,24 +1,29 @@
-"""A stored run stays an answer, whichever planner chose its settings."""
+"""A stored run stays an answer when its search is resumed, extended or narrowed."""
 
 from contextlib import suppress
 
 import pytest
 
 import paxoscope
+from experiments.analysis.sweep import Sweep
 from experiments.cli import tune
 from experiments.jobs.submit import _copy_previous
 from experiments.metrics.run_result import RunResult
+from experiments.runner.preparation import prepare_sweep
 from experiments.runner.search.peak_settings import prefer_stored
 from experiments.runner.suite_plan import searches_of
 from experiments.storage import store
-from experiments.storage.settled import SETTLED_FILE
-from experiments.suite import load_suite
 from tests.support.fake_real_hosts import ONE_RATE, fetch, queueing, retrying, served
-from tests.support.other_planner import change_planner, numbers_of
 
 pytestmark = pytest.mark.system
 
 JPAXOS = {"protocol": "jpaxos"}
+
+
+def begin_job(home, retried_ids, job) -> None:
+    suite = prepare_sweep(str(home / store.SUITE_FILE), home).suite
+    with store.ResultsWriter(home, suite) as results:
+        _copy_previous(suite, results, retried_ids, job)
 
 
 def interrupted_at(role: str, count: int):
@@ -34,7 +39,6 @@ def interrupted_at(role: str, count: int):
     return behave
 
 
-@pytest.mark.parametrize("release", ["today", "1.1"])
 @pytest.mark.parametrize(
     ("behave", "settings"),
     [
@@ -47,36 +51,56 @@ def interrupted_at(role: str, count: int):
     ids=["an axis", "lower loads", "a precision", "a p99 limit", "a correction"],
 )
 @pytest.mark.sampled(every=3)
-def test_a_finished_folder_has_nothing_to_run(hosts, monkeypatch, behave, settings, release):
+def test_a_finished_folder_has_nothing_to_run(hosts, behave, settings):
     hosts.behave = behave
-    table = numbers_of(hosts.run(**settings).table(by_load=True))
-    if release == "1.1":
-        (hosts.folder / SETTLED_FILE).unlink()
-    change_planner(monkeypatch)
-    assert numbers_of(hosts.run(**settings).table(by_load=True)).equals(table)
+    table = hosts.run(**settings).table(by_load=True)
+    assert hosts.run(**settings).table(by_load=True).equals(table)
     assert not hosts.ran
 
 
-def test_the_other_planner_would_share_no_run_with_todays(hosts, monkeypatch, tmp_path) -> None:
-    todays = set(hosts.run(**JPAXOS).runs["run_id"])
-    change_planner(monkeypatch)
-    hosts.folder = tmp_path / "later"
-    assert not todays & set(hosts.run(**JPAXOS).runs["run_id"])
+def shown_ids(folder) -> set[str]:
+    return set(Sweep(store.read_runs(folder), folder).runs["run_id"])
 
 
-def test_a_finished_tuning_has_nothing_to_run(hosts, monkeypatch) -> None:
+def test_further_points_hide_no_run_of_a_folder_or_its_fetched_copy(hosts, tmp_path) -> None:
+    curve = set(hosts.run(**JPAXOS).runs["run_id"])
+    fetch(hosts.folder, tmp_path / "home")
+    extended = set(hosts.run(**JPAXOS, replicas=[3, 5]).runs["run_id"])
+    again = [config.arrival_rate_rps for config in hosts.ran if config.replicas == 3]
+    assert again in ([], [store.record_of(hosts.folder).reference_rate_rps]), "it may be lower now"
+    fetch(hosts.folder, tmp_path / "home")
+    assert curve < extended == shown_ids(hosts.folder) == shown_ids(tmp_path / "home")
+
+
+@pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])
+def test_a_protocol_that_is_left_out_keeps_its_whole_curve(hosts, protocol) -> None:
+    hosts.behave = queueing
+    table = hosts.run(p99_limit_ms=7).table()
+    hosts.run(p99_limit_ms=7, protocol=protocol)
+    assert not hosts.ran
+    after = paxoscope.load(hosts.folder).table()
+    rates = (each.set_index("protocol")["throughput_rps"].to_dict() for each in (table, after))
+    assert next(rates) == next(rates)
+
+
+def test_several_settings_get_only_the_reference_rate_and_a_preferred_one(hosts) -> None:
+    rates_rps = set(hosts.run(**JPAXOS, replicas=[3, 5]).runs["arrival_rate_rps"]) - {0}
+    assert len(rates_rps) == 1
+    hosts.run(**JPAXOS, replicas=[3, 5], reference_rate_rps=30_000)
+    assert {config.arrival_rate_rps for config in hosts.ran} == {30_000}, "above half the peak"
+
+
+def test_a_finished_tuning_has_nothing_to_run(hosts) -> None:
     hosts.behave = queueing
     options = {"p99_ms": 7, "trials": 5, "out": hosts.folder, "address": "local"}
     tune.run("real_hosts", {"window": [4, 8], **JPAXOS}, **options)
     hosts.ran.clear()
-    change_planner(monkeypatch)
     assert tune.run("real_hosts", {"window": [4, 8], **JPAXOS}, **options) == 0
     assert not hosts.ran
 
 
-def test_a_new_rate_is_the_only_new_run(hosts, monkeypatch) -> None:
+def test_a_new_rate_is_the_only_new_run(hosts) -> None:
     hosts.run(**ONE_RATE)
-    change_planner(monkeypatch)
     hosts.run(**JPAXOS, arrival_rate_rps=[1000, 2000])
     assert {config.arrival_rate_rps for config in hosts.ran} == {2000}
 
@@ -87,7 +111,7 @@ def test_an_interrupted_curve_ends_like_an_uninterrupted_one(hosts, tmp_path) ->
     with pytest.raises(KeyboardInterrupt):
         hosts.run(**JPAXOS)
     assert set(hosts.run(**JPAXOS).runs["run_id"]) == whole
-    assert len(hosts.ran) == 3
+    assert len(hosts.ran) == 2
 
 
 def test_a_retried_trial_that_raises_the_peak_gets_its_own_runs(hosts, tmp_path) -> None:
@@ -104,14 +128,12 @@ def test_a_retried_trial_that_raises_the_peak_gets_its_own_runs(hosts, tmp_path)
     assert set(paxoscope.runs(hosts.folder)["run_id"]) == whole
 
 
-def test_a_job_and_its_fetched_copy_know_what_is_settled(hosts, monkeypatch, tmp_path) -> None:
+def test_a_job_and_its_fetched_copy_have_nothing_to_run(hosts, tmp_path) -> None:
     hosts.run(**JPAXOS)
     home, job = tmp_path / "home", tmp_path / "job"
     fetch(hosts.folder, home)
     job.mkdir()
-    _copy_previous(load_suite(str(home / store.SUITE_FILE)), home, (), job)
-    (job / ".unfinished").touch()
-    change_planner(monkeypatch)
+    begin_job(home, (), job)
     for hosts.folder in (home, job):
         hosts.run(**JPAXOS)
         assert not hosts.ran
@@ -121,7 +143,8 @@ def test_a_search_with_other_settings_takes_no_stored_trial(hosts) -> None:
     hosts.run(**ONE_RATE)
 
     def trials(**change):
-        suite = load_suite(str(hosts.folder / store.SUITE_FILE), change)
+        source = str(hosts.folder / store.SUITE_FILE)
+        suite = prepare_sweep(source, hosts.folder, overrides=change).suite
         answers = store.StoredRuns(hosts.folder, suite).load().answers()
         (search,) = searches_of(suite, answers).searches
         return search.trials
@@ -169,7 +192,7 @@ def test_another_suite_leaves_a_correction_pending(hosts, is_interrupted) -> Non
     assert len(hosts.ran) == 1
 
 
-def test_tune_settles_only_the_points_that_it_has_tried(hosts) -> None:
+def test_tune_probes_each_point_for_a_new_limit(hosts) -> None:
     hosts.behave = queueing
     for p99_ms, trials in ((7, 2), (3, 1), (3, 2)):
         hosts.ran.clear()
@@ -185,14 +208,13 @@ def test_a_sweep_after_a_tuning_gets_rates_that_both_protocols_share(hosts) -> N
     assert len(rates_rps["jpaxos"] & rates_rps["spaxos"] - {0}) >= 4
 
 
-def test_a_job_retries_only_the_failed_rate_of_a_finished_curve(hosts, monkeypatch, tmp_path):
+def test_a_job_retries_only_the_failed_rate_of_a_finished_curve(hosts, tmp_path):
     hosts.behave = lambda config: (
         RunResult.failed("lost") if config.arrival_rate_rps > 40_000 else served(config)
     )
     (failed_id,) = hosts.run(**JPAXOS).failures["run_id"]
     (job := tmp_path / "job").mkdir()
-    _copy_previous(load_suite(str(hosts.folder / store.SUITE_FILE)), hosts.folder, [failed_id], job)
-    change_planner(monkeypatch)
+    begin_job(hosts.folder, [failed_id], job)
     hosts.folder, hosts.behave = job, served
     assert hosts.run(**JPAXOS)
     assert {config.arrival_rate_rps for config in hosts.ran} == {41_000}

@@ -34,10 +34,9 @@ def fair_settings(plan: PeakPlan) -> tuple[int, str]:
         ({"cores_per_host": 2, "lagging_replicas": "leave_behind"}, PINNED, (2, "leave_behind")),
         ({"protocol": "etcd", "service": "kv"}, PINNED, (0, "leave_behind")),
         ({"profile": "ethernet-10mbit"}, PINNED, (0, "leave_behind")),
-        ({}, {"revision": 6}, (0, "leave_behind")),
     ],
 )
-def test_only_unmodelled_hosts_of_new_folders_are_pinned_and_wait(base, top_level, expected):
+def test_only_unmodelled_hosts_are_pinned_and_wait(base, top_level, expected):
     suite = parse({"name": "x", "load": "auto", "base": base, **top_level})
     assert fair_settings(EqualLoadPlan(suite, Answers())) == expected
 
@@ -45,14 +44,30 @@ def test_only_unmodelled_hosts_of_new_folders_are_pinned_and_wait(base, top_leve
 @pytest.mark.parametrize(("link_mbit_s", "batch_bytes"), [(10, 8192), (100, 65_507), (0, 65_507)])
 def test_a_batch_leaves_a_slow_link_within_20_ms(link_mbit_s: float, batch_bytes: int) -> None:
     survey = PINNED["survey"] | {"link_mbit_s": link_mbit_s}
-    suite = parse({"name": "x", "load": "auto", "survey": survey, "base": {"protocol": "jpaxos"}})
+    suite = parse(
+        {
+            "name": "x",
+            "load": "auto",
+            "fills_cpu": True,
+            "survey": survey,
+            "base": {"protocol": "jpaxos"},
+        }
+    )
     (trial,) = EqualLoadPlan(suite, Answers()).ready()
     assert trial.config.batch_bytes_max == batch_bytes
 
 
 def test_hosts_whose_quota_keeps_a_slow_link_idle_keep_large_batches() -> None:
     survey = PINNED["survey"] | {"link_mbit_s": 10, "soft_quota_cores": 0.02}
-    suite = parse({"name": "x", "load": "auto", "survey": survey, "base": {"protocol": "jpaxos"}})
+    suite = parse(
+        {
+            "name": "x",
+            "load": "auto",
+            "fills_cpu": True,
+            "survey": survey,
+            "base": {"protocol": "jpaxos"},
+        }
+    )
     (trial,) = EqualLoadPlan(suite, Answers()).ready()
     assert (trial.config.batch_bytes_max, trial.config.cores_per_host) == (65_507, 0)
 
@@ -76,7 +91,8 @@ def test_a_folder_keeps_its_request_size_and_its_pinning(hosts) -> None:
     hosts.node = hosts.node._replace(link_mbit_s=100.0)
     results = hosts.run("leader_link", **QUICK)
     assert {(each.request_bytes, each.cores_per_host) for each in hosts.ran} == {(4096, 1)}
-    assert store.read_suite(hosts.folder)["base"]["request_bytes"] == 4096
+    assert store.record_of(hosts.folder).survey.request_bytes == 4096
+    assert "request_bytes" not in (hosts.folder / store.SUITE_FILE).read_text()
     assert "unfilled-link" in set(results.warnings["rule"]), "these hosts are CPU-bound"
 
     hosts.node = hosts.node._replace(link_mbit_s=1000.0, can_pin=False)

@@ -1,4 +1,4 @@
-"""Finds the runs of the last suite in a folder that also has runs with earlier settings.
+"""Finds the runs of the last suite in a folder that has no record of them.
 
 A result folder stores only the suite that ran last. A run belongs to that suite if each setting
 that varies in the folder has a value that the suite can produce.
@@ -8,11 +8,8 @@ placeholders, so that they match any choice.
 """
 
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from itertools import product
-from typing import Any
 
-import msgspec
 import numpy as np
 import pandas as pd
 
@@ -20,22 +17,15 @@ from experiments.schema.bottleneck import DELAYS
 from experiments.schema.peak_roles import BELOW, RATE, as_asked
 from experiments.schema.points import CHOSEN, POINT, has_derived_default, varying_settings
 from experiments.schema.rows import runs_in
+from experiments.storage.importer.revisions import FORMER_SOURCES, Revision, former_values
 from experiments.suite import AUTO, Suite
 from experiments.suite.defaults import default_settings
 from experiments.suite.derived import DERIVED, SOURCES
 from experiments.suite.links import AS_UPLINK, DOWNLINK, UPLINK
-from experiments.suite.revisions import FORMER_SOURCES, former_values
 from experiments.suite.run_config import NAMES, WINDOWS, config_of, has_peak
 
 
-def is_of_stored_suite(table: pd.DataFrame, document: Mapping[str, Any]) -> "pd.Series[bool]":
-    """Like `is_of_suite`, for a TOML document. If that is no suite, all runs belong to it."""
-    with suppress(ValueError):
-        return is_of_suite(table, msgspec.convert(document, Suite))
-    return pd.Series(data=True, index=table.index)
-
-
-def is_of_suite(table: pd.DataFrame, suite: Suite) -> "pd.Series[bool]":
+def is_of_suite(table: pd.DataFrame, suite: Suite, rules: Revision) -> "pd.Series[bool]":
     """Return, for each run of a folder, whether it has settings that the suite can produce."""
     belongs = pd.Series(data=True, index=table.index)
     # `tuned` lists the settings that a search has chosen. Only whether there was one counts.
@@ -48,8 +38,8 @@ def is_of_suite(table: pd.DataFrame, suite: Suite) -> "pd.Series[bool]":
     varying = [key for key in varying_settings(asked, POINT) if key != "suite"]
     # `NAMES` are the columns that name the case, the host profile, the workload and the disk.
     for names, runs in asked.groupby(list(NAMES)):
-        possible = _possible_values(suite, *map(str, names))
-        matches = [_has_any(runs, key, possible.get(key, ()), suite) for key in varying]
+        possible = _possible_values(suite, rules, *map(str, names))
+        matches = [_has_any(runs, key, possible.get(key, ())) for key in varying]
         belongs[runs.index] = np.logical_and.reduce(matches)
     # Each kind of search has its own loads below the peak.
     belongs &= table["peak_role"] != (BELOW if suite.load else RATE)
@@ -62,13 +52,11 @@ def _rates_as_asked(table: pd.DataFrame, suite: Suite) -> "pd.Series[float]":
     return table["arrival_rate_rps"].mask(is_chosen, 0.0)
 
 
-def _has_any(
-    runs: pd.DataFrame, key: str, values: Sequence[object], suite: Suite
-) -> "pd.Series[bool]":
+def _has_any(runs: pd.DataFrame, key: str, values: Sequence[object]) -> "pd.Series[bool]":
     """Return which runs have one of the values. A derived default replaces the global one."""
     if key == DOWNLINK and AS_UPLINK in values:
         return runs[key].isin(values) | (runs[key] == runs[UPLINK])
-    default = default_settings(revision=suite.revision).get(key)
+    default = default_settings().get(key)
     if key not in DERIVED or AUTO not in values or default not in values:
         return runs[key].isin(values)
     is_derived = pd.Series(has_derived_default(runs, key), runs.index)
@@ -79,7 +67,9 @@ def _has_any(
     return is_derived | (runs[key].isin(values) & ~(is_supported & (runs[key] == default)))
 
 
-def _possible_values(suite: Suite, case: str, *names: str) -> Mapping[str, Sequence[object]]:
+def _possible_values(
+    suite: Suite, rules: Revision, case: str, *names: str
+) -> Mapping[str, Sequence[object]]:
     """Return the values that each setting can have in the runs of one case of a suite.
 
     `names` are the host profile, the workload and the disk, on which the defaults depend. The
@@ -89,13 +79,12 @@ def _possible_values(suite: Suite, case: str, *names: str) -> Mapping[str, Seque
     if case not in cases:
         return {}
     chosen_by_search = [CHOSEN, AUTO] if suite.searches_peaks else []
-    rules = suite.rules
-    defaults = default_settings(*names, revision=suite.revision)
+    defaults = default_settings(*names)
     values = {key: [value, *chosen_by_search] for key, value in defaults.items()}
     # Only open loops have their clients planned, so that default remains possible.
     values |= {key: [CHOSEN] if key in WINDOWS else [*values[key], CHOSEN] for key in rules.planned}
     values |= {key: [*values[key], AUTO] for key in rules.derived}
-    values["soft_quota_cores"].append(suite.quota_cores)
+    values["soft_quota_cores"].append(suite.survey.soft_quota_cores if suite.survey else 0.0)
     # A value in the suite replaces the default. A case overrides an axis, and an axis the base.
     given = {**suite.base, "case": case, "tuned": suite.searches_peaks, **cases[case]}
     values |= {key: [value] for key, value in given.items()}

@@ -1,8 +1,4 @@
-"""The reference rate of releases 1.0 and 1.1. The rule is frozen, because their folders rest on it.
-
-They did not store their reference rate, so readers derive it from the peaks. New sweeps measure
-this rate too, so that they share a rate with a baseline of those releases.
-"""
+"""The bound on the reference rate of `load = "auto"`, and the round numbers that it may take."""
 
 import math
 from collections.abc import Iterable

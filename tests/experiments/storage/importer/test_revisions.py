@@ -1,0 +1,41 @@
+"""Stored runs keep the meaning that their settings had."""
+
+import shutil
+from pathlib import Path
+
+import pandas as pd
+
+from dashboards.app.result_index import _point_ids
+from dashboards.figures.drawing.curves import split_into_curves
+from experiments.storage import store
+from experiments.storage.importer.revisions import REVISION, revision_of
+from tests import released
+from tests.support.results.folders import write_results
+from tests.support.sweeps import sweep_of
+
+RAFT = Path(released.__file__).with_name("results-68e0449e")
+
+
+def test_older_raft_runs_are_told_apart_from_newer_ones(tmp_path: Path) -> None:
+    folder = shutil.copytree(RAFT, tmp_path / "mixed")
+    table = pd.read_parquet(folder / store.RUNS_FILE)[:4]
+    table["protocol_options"] = ["", "elections=published"] * 2
+    table.assign(revision=[0, 0, REVISION, REVISION]).to_parquet(folder / store.RUNS_FILE)
+    assert [*store.all_runs(folder)["protocol_options"]] == [
+        *("elections=helped", "elections=refusing_in_turn"),
+        *("", "elections=published"),
+    ]
+
+
+def test_a_revision_of_a_later_release_reads_as_the_last_one() -> None:
+    assert revision_of(REVISION + 1).number == REVISION
+
+
+def test_older_runs_with_groups_and_faults_had_sticky_leaders(tmp_path: Path) -> None:
+    stored = sweep_of(protocol=["jpaxos"], groups=[1, 3], faults=["", "0.1 kill host 0"])
+    write_results(tmp_path, stored.drop(columns="group_leaders").assign(revision=1))
+    runs = store.read_runs(tmp_path)
+    assert [*runs["group_leaders"]] == ["balanced", "balanced", "balanced", "sticky"]
+    as_balanced = _point_ids("older", runs.assign(group_leaders="balanced"))
+    assert _point_ids("older", runs)[-1] not in as_balanced
+    assert len({curve.rank for curve in split_into_curves(runs)}) == 2, "only the faults differ"
