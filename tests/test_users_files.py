@@ -10,7 +10,8 @@ from dashboards import playground_site
 from dashboards.export import images
 from experiments.cli.app import app
 from experiments.storage.generated_files import BACKUP_FOLDER, LEDGER_FILE
-from tests.support.results.folders import contents_of, write_results
+from experiments.storage.store import ResultsWriter
+from tests.support.results.folders import SYNTHETIC, contents_of, write_results
 from tests.support.results.result_set import runs_of
 
 pytestmark = pytest.mark.system
@@ -107,11 +108,13 @@ def test_a_bundle_keeps_an_edited_paper_unless_the_results_have_changed() -> Non
     assert_refused("bundle r", "results.md")
 
 
-def test_a_site_loses_the_report_that_is_no_longer_named() -> None:
-    invoke("site mine --results r")
-    assert Path("mine/reports/r.html").is_file()
-    invoke("site mine")
-    assert not Path("mine/reports/r.html").exists()
+def test_an_edited_suite_gets_a_backup_before_its_folder_runs_again() -> None:
+    stored = Path("r/suite.toml").read_text()
+    with ResultsWriter("r", SYNTHETIC):
+        assert not Path("r/paxoscope-backup").exists()
+    Path("r/suite.toml").write_text(f"# Mine\n{stored}")
+    with ResultsWriter("r", SYNTHETIC):
+        assert Path("r/paxoscope-backup/suite.toml").read_text() == f"# Mine\n{stored}"
 
 
 def test_exercises_leave_existing_files_alone() -> None:

@@ -52,7 +52,7 @@ _PACKAGES = "% Needs \\usepackage{booktabs,graphicx,siunitx}, and references.bib
 def update(folder: Path) -> None:
     """Write the files for a paper into a result folder, unless they are up to date."""
     if _results_stamp(folder) not in _read_latex(folder / PAPER):
-        write(folder, folder / PAPER, width_in(folder / PAPER))
+        write(folder, folder / PAPER, width_in(folder / PAPER), remedy="")
 
 
 def width_in(out: Path) -> float:
@@ -67,10 +67,11 @@ def _read_latex(out: Path) -> str:
 
 
 @exporting("the paper")
-def write(folder: Path, out: Path, width_cm: float) -> None:
+def write(folder: Path, out: Path, width_cm: float, remedy: str = "choose another --out") -> None:
     """Write the files for a paper with columns of this width into the folder `out`.
 
-    Raises InputError if there is no valid run, no browser, or a user's file in the way.
+    Raises InputError if there is no valid run, no browser, or a user's file in the way. In the last
+    case, the message offers the `remedy`.
     """
     sweep = Sweep(read_runs(folder), folder)
     if not is_valid(sweep.runs).any():
@@ -85,13 +86,12 @@ def write(folder: Path, out: Path, width_cm: float) -> None:
         MARKDOWN_FILE: _markdown_document(sweep, caption_by_name),
         REFERENCES_FILE: bibtex(cited(sweep.runs)),
     }
-    remedy = "write the paper's files to another folder with `paxoscope paper --out`"
     output = Output(PAPER, out, remedy, _is_of_earlier_release)
     output.write(pdfs | {name: text.encode() for name, text in texts.items()})
 
 
 def _is_of_earlier_release(path: Path) -> bool:
-    """Return whether a file is beside generated LaTeX. References need a work that it cites."""
+    """Return whether a file is beside generated LaTeX, which must cite from a bibliography."""
     latex = _read_latex(path.parent)
     if path.name == REFERENCES_FILE:
         references = path.read_text("utf-8", "replace")

@@ -160,7 +160,8 @@ def _name(path: Path, folder: Path) -> str:
 def _redacted(files: Files, redaction: Redaction) -> Files:
     """Return the files without addresses and home folders, and with checksums that fit."""
     # Tables of runs come last, because they hold the digests of the other tables.
-    names = sorted(files, key=lambda name: (Path(name).name == RUNS_FILE, name))
+    of_paper = {name for name in files if Path(name).parent.name == PAPER}
+    names = sorted(files.keys() - of_paper, key=lambda name: (Path(name).name == RUNS_FILE, name))
     for name in names:
         redaction.learn(_decode(name, files[name]))
     redacted = dict(files)
@@ -173,22 +174,23 @@ def _redacted(files: Files, redaction: Redaction) -> Files:
             text = redaction.text(content)
             is_suite = Path(name).name == SUITE_FILE
             redacted[name] = (store.with_new_digest(text) if is_suite else text).encode()
-        elif content is not None:
+        else:
             table = _with_digests(redaction.table(content), new_digests)
             if table is not content:
                 redacted[name] = encode(table)
                 new_digests[digest(files[name])] = digest(redacted[name])
+    for name in of_paper:
+        if not name.endswith(".pdf"):  # It has offsets into itself.
+            with suppress(UnicodeDecodeError):
+                redacted[name] = redaction.prose(files[name].decode()).encode()
     return redacted
 
 
-def _decode(name: str, content: bytes) -> str | pa.Table | None:
-    """Return the table or the text in a file; None for any other file, such as a figure."""
+def _decode(name: str, content: bytes) -> str | pa.Table:
+    """Return the table or the text in a file of results."""
     if name.endswith(".parquet"):
         return parse(Path(name), content)
-    if not name.endswith((".pdf", ".svg", ".eps")):  # Their coordinates may look like addresses.
-        with suppress(UnicodeDecodeError):
-            return content.decode()
-    return None
+    return content.decode(errors="replace")
 
 
 def _with_digests(table: pa.Table, new_digests: Mapping[str, str]) -> pa.Table:
@@ -206,7 +208,7 @@ def _with_digests(table: pa.Table, new_digests: Mapping[str, str]) -> pa.Table:
 
 
 def _write_copy(files: Files, folder: Path, copy: Path) -> None:
-    """Write the redacted files of a folder. Unedited files for a paper remain replaceable."""
+    """Write the redacted files of a folder, and enter the generated ones in a new ledger."""
     paper = Output(PAPER, folder / PAPER)
     generated = {}
     for name, content in files.items():

@@ -1,6 +1,6 @@
 """Writes generated files, such as the parts of a paper, into a folder that may have a user's files.
 
-A file is replaced or deleted only if the folder's *ledger* lists its present content, which shows
+A file is replaced only if the folder's *ledger* lists its present content, which shows
 that Paxoscope wrote it and that nobody has edited it. The ledger only grows, and a content is
 entered before it is written. So an interrupted or concurrent write never blocks the next one.
 
@@ -38,6 +38,9 @@ BACKUP_FOLDER = "paxoscope-backup"
 _NAMES_MAX = 8
 """The most files that a message names."""
 
+_FILE_BYTES_MAX = 500_000_000
+"""Far above any generated file."""
+
 _Entry = tuple[str, str, str]
 
 
@@ -57,7 +60,7 @@ class Output(NamedTuple):
         self._to_back_up(names)
 
     def write(self, contents: Mapping[str, bytes]) -> None:
-        """Write all files, and delete the unedited ones that are no longer part of the output.
+        """Write all files. Those of earlier calls stay, since the user may include them elsewhere.
 
         Raise InputError, and write nothing, if a user's file is in the way. Raise OSError.
         """
@@ -65,14 +68,12 @@ class Output(NamedTuple):
         to_back_up = self._to_back_up(changed)
         make_folder(self.folder)
         if to_back_up:
-            self._back_up(to_back_up)
+            back_up(self.folder, to_back_up, "of an earlier release")
         self._enter([*to_back_up.items(), *contents.items()])
         paths = {self.folder / name: contents[name] for name in changed}
         for parent in {path.parent for path in paths}:
             make_folder(parent)
         replace_files(paths, self.folder)
-        for name in filter(self.is_unedited, self._read_ledger().keys() - contents.keys()):
-            (self.folder / name).unlink(missing_ok=True)
 
     def is_unedited(self, name: str) -> bool:
         """Return whether a file is as Paxoscope has written it."""
@@ -99,7 +100,9 @@ class Output(NamedTuple):
             them = "it" if len(refused) == 1 else "them"
             remedy = ", or ".join(filter(None, [f"move or delete {them}", self.remedy]))
             reason = f"would replace {_listed(refused)}, which you have edited or added"
-            raise InputError(f"{self.folder}: {reason}, so nothing was written; {remedy}")
+            raise InputError(
+                f"{self.folder}: {reason}, so the {self.name} was not written; {remedy}"
+            )
         return to_back_up
 
     def _is_taken(self, name: str) -> bool:
@@ -110,10 +113,10 @@ class Output(NamedTuple):
         return os.path.lexists(path) or is_blocked or not is_inside(path, self.folder)
 
     def _content(self, name: str) -> bytes | None:
-        """Return the content of a regular file in the folder. A link is always the user's."""
+        """Return the content of a regular file. A link or a huge file is always the user's."""
         path = self.folder / name
         if os.path.isfile(path) and not path.is_symlink() and is_inside(path, self.folder):
-            return path.read_bytes()
+            return path.read_bytes() if path.stat().st_size <= _FILE_BYTES_MAX else None
         return None
 
     def _read_ledger(self) -> dict[str, set[str]]:
@@ -143,18 +146,16 @@ class Output(NamedTuple):
             file.flush()
             operating_system.sync(file.fileno())
 
-    def _back_up(self, contents: Mapping[str, bytes]) -> None:
-        """Copy files into a new folder beside them, and tell the user."""
-        names = itertools.chain([""], (f"-{number}" for number in itertools.count(2)))
-        folders = (self.folder / f"{BACKUP_FOLDER}{name}" for name in names)
-        backup = next(folder for folder in folders if not os.path.lexists(folder))
-        for name, content in contents.items():
-            make_folder((backup / name).parent)
-            replace_file(backup / name, content)
-        note(
-            f"replacing {_listed(contents)} of an earlier release; "
-            f"in case you had edited anything, {backup} has a copy"
-        )
+
+def back_up(folder: Path, contents: Mapping[str, bytes], origin: str) -> None:
+    """Copy files that are about to be replaced into a new folder beside them, and tell the user."""
+    suffixes = itertools.chain([""], (f"-{number}" for number in itertools.count(2)))
+    folders = (folder / f"{BACKUP_FOLDER}{suffix}" for suffix in suffixes)
+    backup = next(each for each in folders if not os.path.lexists(each))
+    for name, content in contents.items():
+        make_folder((backup / name).parent)
+        replace_file(backup / name, content)
+    note(f"replacing {_listed(contents)} {origin}; {backup} has a copy, with any edits of yours")
 
 
 def _listed(names: Collection[str]) -> str:

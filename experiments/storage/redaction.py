@@ -37,10 +37,8 @@ class Redaction:
         """The name of each address that has been replaced."""
         self._host_names: set[str] = set()
 
-    def learn(self, content: str | pa.Table | None) -> None:
-        """Note the host names that a file uses as node addresses, if it has texts."""
-        if content is None:
-            return
+    def learn(self, content: str | pa.Table) -> None:
+        """Note the host names that a file uses as node addresses."""
         found: set[str] = set()
         if isinstance(content, pa.Table) and "address" in content.column_names:
             found.update(filter(None, content["address"].to_pylist()))
@@ -55,6 +53,18 @@ class Redaction:
         hosts = [rf"(?<![\w.-]){re.escape(name)}(?![\w-])" for name in by_length]
         text = re.sub(_home_folders(), "~", text)
         return re.sub("|".join([*hosts, _IPV4, _IPV6]), self._replacement, text)
+
+    def prose(self, text: str) -> str:
+        """Return a text without home folders, and without the addresses that `text` has replaced.
+
+        Prose and scripts have much that only resembles an address. A host name may be a word.
+        """
+        text = re.sub(_home_folders(), "~", text)
+        for address in sorted(self.names, key=len, reverse=True):
+            if not address.isalpha():
+                spelling = re.escape(address).replace("_", r"\\?_")  # LaTeX escapes underscores.
+                text = re.sub(rf"(?<![\w.-]){spelling}(?![\w-]|\.\w)", self.names[address], text)
+        return text
 
     def table(self, table: pa.Table) -> pa.Table:
         """Return a table with `text` applied to its cells. If none changes, that is `table`."""

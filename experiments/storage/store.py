@@ -58,6 +58,7 @@ from experiments.storage.acceptance import Acceptance
 from experiments.storage.answers import Answers
 from experiments.storage.atomic_files import make_folder, replace_file, replace_files
 from experiments.storage.derived_costs import with_derived_costs
+from experiments.storage.generated_files import back_up
 from experiments.storage.importer import rows as earlier_rows
 from experiments.storage.importer.records import (
     SETTLED_FILE,
@@ -612,6 +613,7 @@ class ResultsWriter(StoredRuns):
                 self._merge(())
         self.record = replace(self.record, survey=self._suite.survey)
         write_record(self.folder, self.record)
+        self._back_up_edited_suite()
         self.save_suite(self._suite)
         for name in TABLES:
             make_folder(self.folder / name)
@@ -625,6 +627,15 @@ class ResultsWriter(StoredRuns):
         with suppress(OSError, ValueError):
             return STORED_SUITE.read(self.folder / SUITE_FILE) == encode_suite(self._suite)
         return False
+
+    def _back_up_edited_suite(self) -> None:
+        path = self.folder / SUITE_FILE
+        if os.path.isfile(path) and not path.is_symlink():
+            with reading(path):
+                content = STORED_SUITE.read(path)
+            text = content.decode(errors="replace")
+            if not _has_digest(path) or with_new_digest(text) != text:
+                back_up(self.folder, {SUITE_FILE: content}, "with the suite that runs now")
 
     def save_suite(self, suite: Suite) -> None:
         """Write a suite, its survey and its labels. The next `ask` replaces all questions."""

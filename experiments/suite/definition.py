@@ -247,7 +247,7 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
             yield replace(point, own_files=digest_own_files(point)), keys
 
     def described(self) -> Iterator[tuple[RunConfig, frozenset[str]]]:
-        """Yield what `asked` does without `own_files`, so that no file of the user's is needed."""
+        """Like `asked`, but without the digests in `own_files`, so no user's file is read."""
         surveyed = self.surveyed_settings
         for case, given in self.given():
             settings = surveyed | followers_of(given) | given

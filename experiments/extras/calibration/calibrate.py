@@ -110,7 +110,7 @@ def calibrate(
 
 @importing_users_code()
 def _check_asked(asked: Overrides) -> None:
-    """Raise InputError for a setting that cannot be predicted. Import the code that they name."""
+    """Import any service that the settings name. Raise InputError if one cannot be predicted."""
     for key, values in asked.items():
         if key in IMPLIED:
             raise InputError(

@@ -1,6 +1,5 @@
 """Generated files replace only unedited files of the same output."""
 
-import json
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -8,7 +7,6 @@ import pytest
 
 from experiments.errors import InputError
 from experiments.storage.generated_files import BACKUP_FOLDER, LEDGER_FILE, Output
-from experiments.storage.table_files import digest
 from tests.support.results.folders import contents_of
 
 OLD = {"a.tex": b"old a", "sub/b.pdf": b"old b"}
@@ -46,7 +44,7 @@ def test_nothing_is_written_if_files_were_edited_or_added(output: Output) -> Non
     assert contents_of(output.folder) == before
 
 
-def test_a_file_of_another_output_is_neither_replaced_nor_deleted(output: Output) -> None:
+def test_a_file_of_another_output_is_not_replaced(output: Output) -> None:
     output.write(OLD)
     other = output._replace(name="site")
     with pytest.raises(InputError):
@@ -55,11 +53,10 @@ def test_a_file_of_another_output_is_neither_replaced_nor_deleted(output: Output
     assert visible(output.folder) == OLD | {"index.html": b""}
 
 
-def test_stale_files_are_deleted_unless_they_were_edited(output: Output) -> None:
+def test_files_that_are_no_longer_generated_stay(output: Output) -> None:
     output.write(NEW)
-    (output.folder / "c.bib").write_bytes(b"edited")
     output.write({"a.tex": b"a"})
-    assert visible(output.folder) == {"a.tex": b"a", "c.bib": b"edited"}
+    assert visible(output.folder) == NEW | {"a.tex": b"a"}
 
 
 def test_files_of_an_earlier_release_get_one_backup(
@@ -92,17 +89,6 @@ def test_a_link_is_neither_replaced_nor_followed(
         output._replace(is_of_earlier_release=lambda _: True).write(NEW)
     assert contents_of(tmp_path) == before
     assert (output.folder / name).is_symlink()
-
-
-def test_a_ledger_cannot_delete_files_outside_of_its_folder(output: Output, tmp_path: Path) -> None:
-    (tmp_path / "mine").write_bytes(b"mine")
-    output.folder.mkdir()
-    (output.folder / "link").symlink_to("../mine")
-    names = ("../mine", str(tmp_path / "mine"), "link")
-    lines = (json.dumps(["paper", name, digest(b"mine")]) for name in names)
-    (output.folder / LEDGER_FILE).write_text("\n".join(lines))
-    output.write(NEW)
-    assert (output.folder / "link").read_bytes() == b"mine"
 
 
 def test_an_interrupted_write_does_not_block_the_next(

@@ -5,6 +5,7 @@ from pathlib import Path
 import pyarrow as pa
 import pytest
 
+from experiments.storage.bundle import _redacted
 from experiments.storage.redaction import Redaction
 
 
@@ -45,3 +46,11 @@ def test_versions_and_values_that_only_resemble_addresses_stay() -> None:
     redaction = Redaction()
     redaction.learn(table)
     assert redaction.table(table).to_pydict() == {"address": ["node-1"], "detail": [None], **kept}
+
+
+def test_a_papers_files_lose_only_the_addresses_that_the_results_have() -> None:
+    survey = 'address = "10.0.0.1"\naddress = "gpu_01"\naddress = "leader"'
+    kept = 'address = "New York"; y[::2]; Linux-5.15.153.1; 10.0.0.12; the leader; '
+    files = {"suite.toml": survey, "paper/mine.tex": kept + "10.0.0.1 and gpu\\_01."}
+    redacted = _redacted({name: text.encode() for name, text in files.items()}, Redaction())
+    assert redacted["paper/mine.tex"].decode() == kept + "node-1 and node-2."
