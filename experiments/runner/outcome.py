@@ -20,7 +20,7 @@ from experiments.schema.peak_roles import AT, TRIAL
 from experiments.schema.questions import with_defaults
 from experiments.schema.rows import IN_LAST_SUITE, Run, runs_in
 from experiments.schema.suite_order import baseline_name, in_order
-from experiments.storage import read_notes, store
+from experiments.storage import read_notes, revision_of, store
 from experiments.storage.joined_runs import BASELINE_PREFIX
 from experiments.suite import RunConfig, Suite, config_of, describe_point, run_of
 from experiments.terminal import Terminal
@@ -76,7 +76,8 @@ def _remarks(folder: Path | None, runs: pd.DataFrame) -> Iterator[Text]:
 def _point_of(row: Run) -> RunConfig:
     """Return the settings that a run shares with its repeats."""
     config = with_defaults(config_of(row), ["dilation", "run_length", *row["planned"].split()])
-    return replace(config, seed=row["seed"] - row["repeat"])
+    options = revision_of(row["revision"]).options_today(config.protocol, config.protocol_options)
+    return replace(config, seed=row["seed"] - row["repeat"], protocol_options=options)
 
 
 def _parent_of(sweep: Sweep) -> Sweep | None:

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pandas as pd
 
+import paxoscope
 from dashboards.app.result_index import _point_ids
 from dashboards.figures.drawing.curves import split_into_curves
 from experiments.storage import store
@@ -25,6 +26,10 @@ def test_older_raft_runs_are_told_apart_from_newer_ones(tmp_path: Path) -> None:
         *("elections=helped", "elections=refusing_in_turn"),
         *("", "elections=published"),
     ]
+
+
+def test_a_single_run_with_elections_in_turn_is_as_precise_as_asked() -> None:
+    assert "valid run" not in str(paxoscope.load(RAFT))
 
 
 def test_a_revision_of_a_later_release_reads_as_the_last_one() -> None:
