@@ -70,7 +70,6 @@ def submit_reproduction(
 
 def _copy_previous(folder: Path, destination: Path) -> None:
     """Copy the reproduction in a folder, if it has one, and none of the user's other files."""
-    (destination / COMMANDS).touch()  # Ray may leave an empty folder out of the upload.
     if not (folder / OPTIONS_FILE).is_file():
         return
     for path in folder.iterdir():

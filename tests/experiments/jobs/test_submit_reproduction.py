@@ -8,8 +8,10 @@ import pytest
 from ray.job_submission import JobStatus
 
 from experiments.jobs.job_results import REPRODUCTION_KEY
-from experiments.jobs.submit_reproduction import EVALUATIONS
+from experiments.jobs.submit_reproduction import EVALUATIONS, _copy_previous
+from experiments.reproduction.folder import lock_options
 from experiments.storage import store
+from experiments.storage.reproduction_files import known_options
 from experiments.storage.store import ResultsWriter, is_finished
 from experiments.suite import Suite, built_in_suites, evaluations
 from tests.support.fake_job_client import JOB, FakeClient, invoke
@@ -59,7 +61,7 @@ def test_a_job_gets_the_previous_runs_and_no_other_files(
         "submit", "reproduction", "--quick", "--claim=latency", "--dependencies=cluster"
     )
     assert result.exit_code == 0, result.output
-    assert sent == {"names": {"kind.json", "commands.txt", "s"}, "runs": {"a"}}
+    assert sent == {"names": {"kind.json", "s"}, "runs": {"a"}}
 
 
 def test_an_unfinished_reproduction_is_fetched_without_a_report(there: Path) -> None:
@@ -123,3 +125,10 @@ def test_fetched_results_are_unfinished_until_the_job_has_tried_all_runs(
     mark_finished(there / "s")
     invoke("fetch", JOB)
     assert is_finished(HERE / "s")
+
+
+def test_a_first_job_begins_with_a_folder_that_reproduce_accepts(tmp_path: Path) -> None:
+    (on_head := tmp_path / "on head").mkdir()
+    _copy_previous(tmp_path / "missing", on_head)
+    lock_options(on_head, {"quick": True})
+    assert known_options(on_head) == {"quick": True}

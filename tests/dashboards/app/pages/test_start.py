@@ -10,6 +10,7 @@ from playwright.sync_api import Browser, expect
 from dashboards.app import activity_bar
 from dashboards.export import images
 from experiments.storage import store
+from experiments.storage.generated_files import LEDGER_FILE
 from experiments.storage.progress_file import PROGRESS_FILE
 from experiments.suite import expand, load_suite
 from experiments.text.summary import SUMMARY_FILE
@@ -181,7 +182,7 @@ def test_a_sweep_is_started_watched_stopped_and_resumed(
         assert page.url.endswith("percentile=p95"), "resuming keeps the reader's choices"
     after = store.read_runs(tmp_path / SUITE).set_index("run_id")["started_at"]
     assert len(after) == count
-    assert [path.name for path in tmp_path.rglob(".*")] == [SUMMARY_FILE], "no marker is left"
+    assert {path.name for path in tmp_path.rglob(".*")} == {SUMMARY_FILE, LEDGER_FILE}
     assert after[before.index].equals(before), "no finished run was repeated"
 
 
