@@ -15,11 +15,12 @@ import pandas as pd
 from experiments.analysis import regressions
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.sweep import Sweep
-from experiments.analysis.variation import PROTOCOL
+from experiments.analysis.variation import LOADS, PROTOCOL, swept_settings
 from experiments.analysis.warnings.result_checks import check_comparable
 from experiments.analysis.warnings.rules import MIXED_FRAMES
 from experiments.errors import InputError
 from experiments.schema import suite_order
+from experiments.schema.peak_roles import as_asked
 from experiments.schema.points import FOLDER, POINT, varying
 from experiments.schema.validity import is_valid
 from experiments.storage.joined_runs import BASELINE_PATH, with_baseline_ids
@@ -98,8 +99,11 @@ class SweepPair:
             )
         # The suite's name is part of a point's identity, so equal settings are never pooled.
         before, after = (
-            side.sweep.runs.assign(folder=side.name, suite=side.name)
-            for side in (baseline, current)
+            runs.assign(folder=name, suite=name)
+            for name, runs in (
+                (baseline.name, self._baseline_runs),
+                (current.name, current.sweep.runs),
+            )
         )
         runs = suite_order.concatenated([with_baseline_ids(before), after]).reset_index(drop=True)
         runs = runs.copy().assign(**{BASELINE_PATH: str(baseline.sweep.folder)})
@@ -113,6 +117,19 @@ class SweepPair:
         limits_ms = map(suite_order.searched_limit_ms, (before, after))
         suite_order.remember_limits(runs, dict(zip(self.titles, limits_ms, strict=True)))
         return Sweep(runs, current.sweep.folder, _points(runs), self._warnings(runs))
+
+    @property
+    def _baseline_runs(self) -> pd.DataFrame:
+        """The baseline's runs. Of a setting that only it sweeps, they have the current value.
+
+        So a rerun keeps its figures and its answer when its parent gains further points.
+        """
+        runs, current = self.baseline.sweep.runs, as_asked(self.current.sweep.runs)
+        for key in swept_settings(as_asked(runs)):
+            if key not in (PROTOCOL, *LOADS) and current[key].nunique() == 1:
+                is_same = as_asked(runs)[key] == current[key].iloc[0]
+                runs = runs[is_same] if is_same.any() else runs
+        return runs
 
     @property
     def _has_one_bound(self) -> bool:
@@ -131,6 +148,7 @@ class SweepPair:
             side.sweep.warnings.assign(folder=side.name) for side in (self.baseline, self.current)
         )
         own = pd.concat([with_baseline_ids(before), after])
+        own = own[own["run_id"].isin(runs["run_id"])]
         across = check_comparable(runs).assign(percentile="").join(runs.filter(["point"]))
         return pd.concat([own[own["rule"] != MIXED_FRAMES], across], ignore_index=True)
 

@@ -6,10 +6,13 @@ import pytest
 
 from experiments.analysis import regressions
 from experiments.analysis.comparison_table.frame import as_frame
+from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_pair import SweepPair
 from experiments.errors import InputError
 from experiments.suite.run_config import IMPLIED
 from experiments.text.differences import pair_text
 from tests.support.results.sweep_pairs import halved, pair_of, sweep
+from tests.support.sweeps import speedup_by_hosts, sweep_of
 
 
 @pytest.mark.system
@@ -94,3 +97,14 @@ def test_one_sweeps_latency_bound_is_not_applied_to_the_other() -> None:
     pair = pair_of(sweep(), sweep())
     pair.current.sweep.p99_ms_max = 5.0
     assert not pair.is_comparable
+
+
+def test_further_points_of_a_baseline_do_not_change_its_reruns_table() -> None:
+    rerun = Sweep(sweep_of(speedup_by_hosts, replicas=[5], request_bytes=[200]))
+    before, after = (
+        as_frame(
+            SweepPair.of(Sweep(sweep_of(speedup_by_hosts, replicas=hosts)), rerun).sweep.table()
+        )
+        for hosts in ([5], [5, 7])
+    )
+    assert after.equals(before)
