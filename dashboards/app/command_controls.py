@@ -89,10 +89,9 @@ def preliminary(results: ResultIndex, *names: str) -> list[Any]:
 def _stopped_note(results: ResultIndex, running: Sequence[RunningCommand], folder: str) -> Any:
     text = f"{results.label(folder)} was stopped early, so runs are missing."
     if not results.is_of_installed_code(folder):
-        text += " Other code began it, so it can only be measured anew."
-        return _preliminary_note(
-            text, *form_links.change_button(results, folder, size="compact-sm")
-        )
+        has_form = form_links.change_button(results, folder)
+        remedy = "choose Edit and rerun" if has_form else "repeat its command"
+        return _preliminary_note(f"{text} Another version began it. To measure it anew, {remedy}.")
     if buttons := start_button(results, running, folder, "Resume", size="compact-sm"):
         return _preliminary_note(text, *buttons)
     return _preliminary_note(f"{text} To resume it, repeat its command.")

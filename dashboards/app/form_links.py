@@ -105,14 +105,12 @@ def connect(app: Dash, results: ResultIndex) -> None:
     app.server.extensions[_RESULTS] = results
 
 
-def change_button(
-    results: ResultIndex, folder: str, change: Change | None = None, **props: Any
-) -> list[Any]:
+def change_button(results: ResultIndex, folder: str, change: Change | None = None) -> list[Any]:
     """Return a list with the button "Edit and rerun", if a folder's sweep can be changed."""
     if not _can_change(results, folder):
         return []
     # The keyboard stops only at the link.
-    button = dmc.Button("Edit and rerun", tabIndex=-1, **props)
+    button = dmc.Button("Edit and rerun", tabIndex=-1)
     return [prefix.link(button, _query(results, folder, change or {}).address)]
 
 
