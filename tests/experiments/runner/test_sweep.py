@@ -121,7 +121,7 @@ def test_a_run_with_damaged_tables_is_retried(
 def test_a_job_that_has_only_the_rows_of_finished_runs_does_not_repeat_them(tmp_path: Path) -> None:
     _sweep(tmp_path / "here", FakeBackend())
     (tmp_path / "there").mkdir()
-    for name in ("runs.parquet", "suite.toml"):
+    for name in ("runs.parquet", "suite.toml", "record.json"):
         shutil.copy(tmp_path / "here" / name, tmp_path / "there")
     again = FakeBackend()
     _sweep(tmp_path / "there", again)
