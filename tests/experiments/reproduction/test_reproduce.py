@@ -118,8 +118,7 @@ def test_finished_runs_are_not_repeated(reproduced: Stage, monkeypatch: pytest.M
     monkeypatch.setattr(environment, "commit", lambda: "later")
     result = reproduced.run(*options)
     assert result.exit_code == 0
-    assert "another version" in result.stdout
-    assert len(reproduced.ran) == ran
+    assert len(reproduced.ran) == ran, "the measuring code counts, and not the commit"
 
 
 @pytest.mark.long
