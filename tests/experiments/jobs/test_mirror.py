@@ -17,7 +17,7 @@ from experiments.storage.store import ResultsWriter, is_finished
 from experiments.suite import Suite
 from tests.support.fake_job_client import JOB, SUITE, FakeClient
 from tests.support.progress import PROGRESS
-from tests.support.records import mark_unfinished
+from tests.support.records import mark_finished, mark_unfinished
 
 HOME = Path("home")
 HEAD = Path("head")
@@ -108,6 +108,7 @@ def test_a_job_replaces_its_own_earlier_suite(client: FakeClient) -> None:
     """The metadata of a job has only the name of a long suite."""
     client.metadata["paxoscope_suite"] = f"repeats = 5\n{SUITE}"
     client.finish_run("b")
+    mark_finished(HEAD)
     client.status = JobStatus.SUCCEEDED
     JobMirror(client, JOB, HOME).download(client.job(JOB))
     assert (store.read_suite(HOME)["repeats"], is_finished(HOME)) == (5, True)

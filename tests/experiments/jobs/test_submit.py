@@ -194,7 +194,8 @@ def test_a_job_repeats_no_run_that_equals_another(client: FakeClient, tmp_path: 
     for suite in suites:
         with ResultsWriter("results/s", suite) as results, FakeBackend() as backend:
             run_all(suite, expand(suite), backend=backend, results=results)
-    submit._copy_previous(suites[0], Path("results/s"), (), package)
+    with ResultsWriter("results/s", suites[0]) as results:
+        submit._copy_previous(suites[0], results, (), package)
     assert len(store.all_runs(package)) == 4
     client.folder, client.metadata["paxoscope_suite"] = Path("results/s"), suites[0].to_toml()
     assert "(4 runs fetched" in invoke("fetch", JOB, "--out", "home").stdout
@@ -295,8 +296,8 @@ def test_a_long_suite_is_read_from_the_results_of_its_job(
     client: FakeClient, tmp_path: Path
 ) -> None:
     """Linux limits the size of job metadata. Short suites stay in it, for earlier versions."""
-    values = ", ".join(map(str, range(1, 40_000)))
-    assert _submit("--dependencies=cluster", f"--set=clients=[{values}]").exit_code == 0
+    values = ", ".join(map(str, range(10**9, 10**9 + 9_000)))
+    assert _submit("--dependencies=cluster", f"--set=seed=[{values}]").exit_code == 0
     assert len(client.metadata["paxoscope_suite"]) < 1000
     client.folder = tmp_path / "head"
     whole = Suite(name="tiny", description="the whole suite")
