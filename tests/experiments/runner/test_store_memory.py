@@ -32,6 +32,8 @@ CLUSTER = "127.0.0.1:1"
 def memory_of_16_gb(monkeypatch: pytest.MonkeyPatch) -> None:
     for module in (store_memory, backends):
         monkeypatch.setattr(module, "available_memory_bytes", lambda: 16 * 10**9)
+    # An earlier test may have left this process connected to Ray, which would lift the limit.
+    monkeypatch.setattr(backends, "connected_cluster", lambda: None)
 
 
 def run_with(**settings: object) -> RunSpec:

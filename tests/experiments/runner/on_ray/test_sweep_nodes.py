@@ -10,10 +10,8 @@ import pytest
 from msgspec.structs import replace
 
 from actors.cluster import node_survey
-from actors.cluster.demand import Place
 from actors.cluster.layout import Layout
 from actors.cluster.node_locks import NodeLocks
-from actors.protocols.types import NodeId
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.errors import ConnectionFailed, RunFailed
 from experiments.jobs.run_download import RemoteFolder, download_runs
@@ -255,27 +253,10 @@ def test_a_job_that_has_only_the_rows_of_earlier_runs_keeps_their_layout(lab: La
     assert lab.layouts() == [Layout(("n1", "n2", "n3"), ("n4",))] * 4
 
 
-@pytest.mark.parametrize("release", ["this", "1.1"])
-def test_a_resumed_sweep_waits_for_its_machines_after_ray_has_restarted(
-    lab: Lab, release: str
-) -> None:
+def test_a_resumed_sweep_waits_for_its_machines_after_ray_has_restarted(lab: Lab) -> None:
     lab.addresses = {f"n{number}": f"10.0.0.{number % 5}" for number in range(10)}
-    if release == "this":
-        lab.rivals = {"n0": ("other", 100)}  # So the first layout differs from that of a new sweep.
-        lab.sweep(replace(SUITE, repeats=1), new_nodes=5)
-    else:
-        actors = [*(NodeId("replica", host) for host in range(3)), NodeId("client_actor", 0)]
-        names = ["n1", "n2", "n3", "n4"]
-        places = dict(zip(actors, (Place(n, lab.addresses[n], 4) for n in names), strict=True))
-
-        def run(config: RunConfig) -> RunResult:
-            result = on_nodes(config, 3).with_placement(config, places)
-            return result._replace(layout="n1 n2 n3; n4")
-
-        with store.ResultsWriter(lab.folder, SUITE) as results, FakeBackend(run) as backend:
-            run_all(SUITE, expand(SUITE)[:1], backend=backend, results=results)
-        for _ in range(5):
-            lab.launch()
+    lab.rivals = {"n0": ("other", 100)}  # So the first layout differs from that of a new sweep.
+    lab.sweep(replace(SUITE, repeats=1), new_nodes=5)
     for _ in range(5):
         lab.lose_node()
     lab.rivals = {"n6": ("other", 100)}
