@@ -27,7 +27,7 @@ export PYTHONDONTWRITEBYTECODE =
 test-system test-long test-published: export PATH := $(PATH):$(abspath $(BIN))
 
 .PHONY: demo test test-system test-long test-mutants test-published test-versions test-oldest test-newest coverage
-.PHONY: check lint links packages chromium bubblewrap etcd ssh bytecode docs reference measurement scorecard pictures site bench clean clear-venv
+.PHONY: check lint links packages chromium bubblewrap etcd ssh latex bytecode docs reference measurement scorecard pictures site bench clean clear-venv
 
 demo: .venv/runs ## Compare JPaxos and S-Paxos as Ray actors; print a table, write the report
 	$(BIN)/paxoscope run intro
@@ -44,6 +44,7 @@ test-system: .venv/ready ## Ray faults, test beds, etcd, browsers, the manual's 
 # Some long tests take minutes of CPU time, and share the cores. They get three times the usual timeout.
 test-long: packages ## What the two goals above leave out: fresh seeds, all variants and long commands
 	@$(MAKE) --no-print-directory ssh
+	@$(MAKE) --no-print-directory latex
 	$(BIN)/$(call tests,long and not alone,long) --long --timeout=1800 --durations=20 --numprocesses=3; others=$$?; \
 		$(BIN)/$(call tests,alone,long-alone) --long && exit $$others
 
@@ -103,6 +104,12 @@ bubblewrap: ## For the tests of the grader's sandbox: installed where it is miss
 	@command -v bwrap > /dev/null || \
 		{ [ "$$(id -u)" = 0 ] && apt-get update -q && apt-get install -yq bubblewrap; } > /dev/null 2>&1 || \
 		echo "There is no bubblewrap, and it cannot be installed here: the tests of the sandbox are skipped."
+
+latex: ## For the long test of the exported LaTeX: pdflatex, booktabs and siunitx
+	@kpsewhich siunitx.sty > /dev/null 2>&1 || \
+		{ [ "$$(id -u)" = 0 ] && apt-get update -q && \
+		apt-get install -yq --no-install-recommends texlive-latex-recommended texlive-science; } > /dev/null 2>&1 || \
+		echo "There is no pdflatex with siunitx, and it cannot be installed here: the tests of LaTeX are skipped."
 
 # Debian would start etcd as a service. So the package is only unpacked, and its program goes into .venv.
 etcd: .venv/ready ## For the tests of external systems: etcd, nft to cut links, and strace to slow its disk

@@ -14,11 +14,12 @@ import signal
 import struct
 import subprocess
 import sys
+import threading
 import time
 import weakref
-from collections.abc import Collection, Generator, Iterator, Mapping
+from collections.abc import Callable, Collection, Generator, Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 from typing import NamedTuple
 
@@ -33,8 +34,8 @@ _SIBLINGS = "topology/thread_siblings_list"
 _THREAD_HEAP_BYTES = 64 << 20
 """The size of the heaps from which glibc serves threads, such as an actor's event loop thread."""
 
-EQUAL_CAPACITY_SHARE = 0.9
-"""Cores of one kind reach at least this share of their best core's top clock rate."""
+EQUAL_SPEED_SHARE = 0.9
+"""Cores of one kind reach at least this share of the speed of their best one, which may boost."""
 
 SHORT_TEMPORARY_FOLDERS = ("/tmp", "/var/tmp", "/dev/shm")  # noqa: S108 - callers make a private one.
 """Folders for the files of Unix sockets, whose paths are limited to 108 bytes, or 104 on macOS.
@@ -85,7 +86,8 @@ def clock_id() -> str:
 
 def has_floating_cores() -> bool:
     """Return whether this is a laptop's virtual machine, which may move cores to another kind."""
-    return any(name in platform.release().lower() for name in ("microsoft", "linuxkit"))
+    release = platform.release().lower()
+    return any(name in release for name in ("microsoft", "linuxkit", "orbstack"))
 
 
 def cpu_model() -> str:
@@ -248,19 +250,17 @@ def physical_cores() -> list[set[int]]:
 def equal_cores() -> list[set[int]]:
     """Return the largest group of equally fast physical cores, each as its allowed threads.
 
-    Laptops have fast and slow cores. Linux may report the same capacity for both, if only the fast
-    ones have two threads.
+    Laptops have fast and slow cores. They differ in speed, or only the fast ones have two threads.
     """
     cores = _threads_by_core()
-    capacities = [int(_about_core(min(core), "cpu_capacity") or 1) for core in cores]
     is_single = [_about_core(min(core), _SIBLINGS).isdigit() for core in cores]
-    kinds = list(zip(capacities, is_single, strict=True))
+    kinds = list(zip(_relative_speeds([min(core) for core in cores]), is_single, strict=True))
 
     def up_to(highest: int, *, single: bool) -> list[set[int]]:
         return [
             core
-            for core, (capacity, has_one_thread) in zip(cores, kinds, strict=True)
-            if has_one_thread == single and EQUAL_CAPACITY_SHARE * highest <= capacity <= highest
+            for core, (speed, has_one_thread) in zip(cores, kinds, strict=True)
+            if has_one_thread == single and EQUAL_SPEED_SHARE * highest <= speed <= highest
         ]
 
     fastest_first = sorted(set(kinds), key=lambda kind: (-kind[0], kind[1]))
@@ -272,6 +272,17 @@ def equal_threads() -> set[int]:
     return set().union(*equal_cores())
 
 
+def _relative_speeds(cores: Collection[int]) -> list[int]:
+    """Return each core's capacity, or its top frequency if the capacities tell no cores apart.
+
+    On x86, Linux states capacities only from 6.16 on, and for many processors the same for all.
+    """
+    capacities = [int(_about_core(core, "cpu_capacity") or 1) for core in cores]
+    if len(set(capacities)) > 1:
+        return capacities
+    return [int(_about_core(core, "cpufreq/cpuinfo_max_freq") or 1) for core in cores]
+
+
 def _threads_by_core() -> list[set[int]]:
     by_siblings: dict[str, set[int]] = {}
     for core in sorted(allowed_cores()):
@@ -281,6 +292,16 @@ def _threads_by_core() -> list[set[int]]:
 
 def _about_core(core: int, file: str) -> str:
     return _read_or_empty(DEVICES / f"devices/system/cpu/cpu{core}" / file).strip()
+
+
+def cpu_clock_of_thread() -> Callable[[], float]:
+    """Return a function with which any thread reads this thread's CPU seconds, until it ends.
+
+    On macOS, which has no such clocks, the function returns 0.
+    """
+    if not hasattr(time, "pthread_getcpuclockid"):
+        return lambda: 0.0
+    return partial(time.clock_gettime, time.pthread_getcpuclockid(threading.get_ident()))
 
 
 def pin_thread(cores: Collection[int]) -> bool:

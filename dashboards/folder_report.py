@@ -9,9 +9,7 @@ from pathlib import Path
 
 import tomli_w
 
-from dashboards.advice import advice_report
 from dashboards.report import report_files, suite_report
-from dashboards.reproduction import model_reports, reproduction_report
 from experiments.analysis.last_suite import last_suite
 from experiments.analysis.sweep import Sweep
 from experiments.errors import exporting
@@ -19,6 +17,7 @@ from experiments.extras.calibration.calibration_file import CALIBRATION_FILE
 from experiments.model.model_errors import VALIDATION_FILE
 from experiments.storage import read_runs
 from experiments.storage.reproduction_files import SCORECARD
+from experiments.storage.side_files import ADVICE_FILE
 from experiments.storage.store import result_folder
 
 
@@ -51,6 +50,17 @@ def write_for(sweep: Sweep) -> Path:
 
 def render(folder: Path) -> str:
     """Return the report of a folder. Raises ResultsError."""
+    marks = CALIBRATION_FILE, VALIDATION_FILE, SCORECARD, ADVICE_FILE
+    if any((folder / name).exists() for name in marks):
+        return _render_other_kind(folder)
+    return suite_report.render_folder(folder)
+
+
+def _render_other_kind(folder: Path) -> str:
+    # These import the runner and the checker, which takes longer than a sweep's whole report.
+    from dashboards.advice import advice_report  # noqa: PLC0415 # See above.
+    from dashboards.reproduction import model_reports, reproduction_report  # noqa: PLC0415 # Ditto.
+
     if (folder / CALIBRATION_FILE).is_file():
         return model_reports.render_calibration(folder)
     if (folder / VALIDATION_FILE).is_file():

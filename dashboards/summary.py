@@ -105,7 +105,7 @@ def _fact(table: ComparisonTable, names: Names, row: Row) -> Fact:
     if row.baseline and (ratio := table.against_protocol(row)) and ratio.has_number:
         baseline = names.in_sentence(row.baseline.contender)
         name = numbers.measure_name(measure)
-        text = f"That is {numbers.ratio_text(ratio)} the {name} of {baseline}."
+        text = f"That is {numbers.ratio_words(ratio)} the {name} of {baseline}."
     # Runs have the values that a search has chosen, and no region of their own.
     point: Mapping[str, Any] = row.highest
     settings = {key: point[key] for key in row.settings if key != REGION}
@@ -118,14 +118,14 @@ def _best_row(table: ComparisonTable, facts: Sequence[Fact]) -> str:
     points = [row.cell(measure).point for row in table.rows]
     sustainable = [point for point in points if not is_unsustainable(point)]
     best, *tied = leading(sustainable or points, measure)
-    fact = next(fact for fact, point in zip(facts, points, strict=True) if point is best)
+    at = next(index for index, point in enumerate(points) if point is best)
+    row, fact = table.rows[at], facts[at]
     others = f", with no clear lead over {counted_values([len(tied)], 'other row')}" if tied else ""
     superlative = "highest" if measure == THROUGHPUT else "lowest"
     if 0 < len(sustainable) < len(points):
         superlative += " sustainable"
-    return (
-        f"The {superlative} {numbers.measure_name(measure)} is {fact.value}: {fact.title}{others}."
-    )
+    value = f"{numbers.cell_words(row.cell(measure))} {MEASURES[measure].unit}"
+    return f"The {superlative} {numbers.measure_name(measure)} is {value}: {fact.title}{others}."
 
 
 def _outages(sweep: Sweep) -> list[str]:

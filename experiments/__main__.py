@@ -23,7 +23,10 @@ def main() -> None:
     gc.set_threshold(GC_OBJECTS)
     from experiments.cli import app  # noqa: PLC0415 # See above.
 
-    app.main()
+    try:
+        app.main()
+    finally:
+        gc.freeze()  # Otherwise Python ends by collecting all modules, which takes 0.4 s.
 
 
 def _exit(number: int, _: object) -> None:

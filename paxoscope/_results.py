@@ -18,7 +18,6 @@ from dashboards.figures.selection import figures
 from dashboards.report import html
 from dashboards.report.first_screen import ROWS_MAX
 from dashboards.summary import Findings, findings_of
-from experiments.analysis.comparison_table.frame import as_frame
 from experiments.analysis.curves.operating_point import OperatingPoint
 from experiments.analysis.estimates.estimate import ENDS
 from experiments.analysis.estimates.points import aggregate_repeats
@@ -34,6 +33,7 @@ from experiments.terminal import Terminal, visible
 from experiments.text.headline import headline_of
 from experiments.text.methods.paragraph import methods_paragraph
 from experiments.text.methods.references import MARKDOWN
+from experiments.text.table_frame import table_frame
 from experiments.text.text_table import text_table_of
 from paxoscope._arguments import check_single_values
 
@@ -122,7 +122,8 @@ class Results:
         - The varied settings, the protocol, and the load of the highest throughput.
         - `latency_at_clients` or `latency_at_arrival_rate_rps`: the load for the latency columns.
           With `load = "auto"`, the costs per request are at this rate, too.
-        - `limited_by`: the bottleneck, such as "uplink of the leader".
+        - `limited_by`: the bottleneck, such as "uplink of the leader". `limited_by_text` has the
+          dashboard's words for it, which also name a busy resource.
         - `vs_protocol` and `vs_first`: the main measure relative to the first protocol and to the
           subject's first value, respectively. Their `_direction` is "better", "worse", "tie" or
           "open" (inconclusive).
@@ -133,6 +134,7 @@ class Results:
         - For each measure and ratio, its interval in `_low` and `_high`, and all its `_marks`.
           "~" marks a value that is interpolated between measured rates.
         - `warnings`: the names of the warnings that affect a value in the row, and `repeats`.
+        - `notes`: the row's footnotes, which explain its marks and its missing numbers.
         - `overloaded`: whether the offered load exceeded capacity. If so, the point has no latency.
         - `p99_interval_low_ms` and `p99_interval_high_ms`: a single run's 95% interval for the p99.
           `p99_interval_share` gives the p99's precision as one relative half-width.
@@ -155,7 +157,7 @@ class Results:
         """
         check_single_values(subject=subject, measure=measure, by_load=by_load)
         sweep = self._sweep.at(OperatingPoint.given(p99_limit_ms, rate_rps))
-        return as_frame(sweep.table(subject, measure), by_load=by_load)
+        return table_frame(sweep, sweep.table(subject, measure), by_load=by_load)
 
     def with_baseline(self, baseline: "Results") -> "Results":
         """Return these results and a baseline as one sweep, which also varies the `folder`.
@@ -196,7 +198,7 @@ class Results:
     @property
     def figures(self) -> list[str]:
         """The names of the figures that can be drawn from these runs, the main ones first."""
-        return figures.names(self.folder, self.runs)
+        return figures.names_of(self._sweep)
 
     def figure(self, name: str = "", **options: object) -> go.Figure:
         """Draw a figure, and return it as a Plotly figure.
@@ -216,7 +218,7 @@ class Results:
         """
         is_selection = isinstance(options.get("where"), Mapping)
         check_single_values(name=name, **(options | {"where": None} if is_selection else options))
-        return figures.figure(self.folder, name, self.runs, None, **options)
+        return figures.figure_of(self._sweep, name, None, **options)
 
     def save_figure(
         self, file: str | PathLike[str], name: str = "", width: str = "8.4cm", **options: object

@@ -17,6 +17,8 @@ from tests.support.pages import dashboard_server
 from tests.support.safety import assert_safe
 
 SUITE = """
+repeats = 1
+
 [base]
 backend = "ray"
 replicas = 3

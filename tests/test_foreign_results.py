@@ -22,8 +22,9 @@ from actors.systems.registry import SYSTEMS
 from dashboards.app import server
 from dashboards.app.result_index import ResultIndex
 from experiments.cli.app import app
-from experiments.extras.advice.answer import ADVICE_FILE, Advice
+from experiments.extras.advice.answer import Advice
 from experiments.extras.advice.question import Question
+from experiments.storage.side_files import ADVICE_FILE
 from experiments.suite import Suite
 from tests.support.command import run
 from tests.support.page_content import texts

@@ -5,6 +5,7 @@ Each node has a `LinkProbe`. One probe `measure`s a direction of its link, and s
 
 The rate comes from the counters of the network interface, as a run's traffic does. The bytes that
 a socket delivers would be too uneven: after each lost packet, they stall and then come in a burst.
+Some cards refresh their counters only once per second, so these are timed from change to change.
 """
 
 import errno
@@ -14,7 +15,7 @@ import selectors
 import socket
 import struct
 import time
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from contextlib import ExitStack, suppress
 from functools import partial
 from typing import NamedTuple
@@ -22,6 +23,7 @@ from typing import NamedTuple
 from actors.operating_system import CoreWait
 from actors.protocols.types import NodeId, RemoteProtocolError
 from actors.runtime.host_meter import Interface
+from actors.runtime.slow_counter import REFRESH_S_MAX
 from actors.transport import handshake, ports
 from actors.transport.framing import LENGTH, READ_BYTES, frame
 
@@ -29,6 +31,10 @@ WARMUP_S = 0.4
 """The time for TCP to reach the rate of the link, and for a shaper to use up its burst."""
 
 MEASURED_S = 0.8
+"""The least time between the two changes of the counter that give a rate."""
+
+POLL_S = 0.005
+"""How often a probe reads the counter, which bounds the error in the time of a change."""
 
 TIMEOUT_S = 5.0
 """How long a probe waits for its peers: to connect, to answer, or to end a transfer."""
@@ -112,14 +118,13 @@ class LinkProbe:
         raise TimeoutError(f"no connection has reached {_name(self.endpoint)}")
 
     def _pump(self, flows: Sequence[socket.socket], time_s: float, *, is_sending: bool) -> Transfer:
-        """Keep flows busy for the warm-up and then for `time_s`, or until they have ended."""
+        """Keep flows busy for the warm-up and for at least `time_s`, or until they have ended."""
         filler = bytearray(os.urandom(READ_BYTES))  # A tunnel might compress zeros.
         move = socket.socket.send if is_sending else socket.socket.recv_into
         counter, core_wait = "network_bytes_out" if is_sending else "network_bytes_in", CoreWait()
 
-        def totals() -> tuple[float, float, float]:
-            busy_s = time.thread_time() + core_wait.total_s()
-            return time.monotonic(), self._interface.counts().get(counter, 0.0), busy_s
+        def totals() -> tuple[float, float]:
+            return time.monotonic(), time.thread_time() + core_wait.total_s()
 
         with selectors.DefaultSelector() as ready:
             for flow in flows:
@@ -128,13 +133,43 @@ class LinkProbe:
                 event = selectors.EVENT_WRITE if is_sending else selectors.EVENT_READ
                 ready.register(flow, event, partial(move, flow, filler))
             _move_bytes(ready, WARMUP_S)
-            before = totals()
-            socket_bytes = _move_bytes(ready, time_s)
-            taken_s, interface_bytes, busy_s = map(operator.sub, totals(), before)
-        mbit_s_per_byte = 8e-6 / taken_s
-        return Transfer(
-            interface_bytes * mbit_s_per_byte, socket_bytes * mbit_s_per_byte, busy_s / taken_s
-        )
+            before, socket_bytes = totals(), 0
+            changes = _CounterChanges(lambda: self._interface.counts().get(counter, 0.0))
+            while ready.get_map() and not changes.is_measured(time_s):
+                socket_bytes += _move_bytes(ready, POLL_S)
+                changes.poll()
+            taken_s, busy_s = map(operator.sub, totals(), before)
+        return Transfer(8e-6 * changes.rate_per_s, 8e-6 * socket_bytes / taken_s, busy_s / taken_s)
+
+
+class _CounterChanges:
+    """The rate of a counter between its first and its latest change, from when this is created."""
+
+    def __init__(self, read: Callable[[], float]) -> None:
+        self.rate_per_s = 0.0
+        """0 until the counter has changed twice."""
+        self._read = read
+        self._count, self._changed_at_s = read(), time.monotonic()
+        self._polled_at_s = self._changed_at_s
+        self._first: tuple[float, float] | None = None
+        self._span_s = 0.0
+
+    def poll(self) -> None:
+        """Read the counter."""
+        self._polled_at_s = time.monotonic()  # A later stall must not look like a stopped counter.
+        if (count := self._read()) == self._count:
+            return
+        self._count, self._changed_at_s = count, time.monotonic()
+        if self._first is None:
+            self._first = count, self._changed_at_s
+            return
+        first_count, first_at_s = self._first
+        self._span_s = self._changed_at_s - first_at_s
+        self.rate_per_s = (count - first_count) / self._span_s
+
+    def is_measured(self, time_s: float) -> bool:
+        """Return whether the changes span `time_s`, or the counter has stopped."""
+        return self._span_s >= time_s or self._polled_at_s - self._changed_at_s > REFRESH_S_MAX
 
 
 def _move_bytes(ready: selectors.BaseSelector, time_s: float) -> int:

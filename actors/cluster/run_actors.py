@@ -35,6 +35,7 @@ from actors.runtime.machine import CpuInterval, CpuUsed, cpu_used
 from actors.runtime.metrics import MetricsTable
 from actors.runtime.package_versions import measured_versions
 from actors.runtime.sampled_runner import POLL_S, SampledRunner
+from actors.runtime.service_threads import SERVICE_THREADS
 from actors.runtime.tracing.raw_trace import RawTrace
 from actors.services.registry import SERVICES
 from actors.systems.registry import find_protocol
@@ -62,6 +63,7 @@ class RunActor:
         run_id: str = "",
     ) -> None:
         _freeze_imports()
+        SERVICE_THREADS.watch()  # Even without a quota: a later run may reuse the threads.
         with importing_users_code():
             find_protocol(config.protocol)
             SERVICES.find(config.service)

@@ -224,7 +224,7 @@ class HostLimits(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_field
             ge=0,
             le=1,
             description="share of a real core that each host may use, enforced by its own actors "
-            "without root; 0 = no limit",
+            "without root; 0 = no limit; sweeps choose it if unmodelled hosts share cores",
         ),
         Needs.RAY,
     ] = 0.0
@@ -512,7 +512,12 @@ class Config(HostLimits, frozen=True, kw_only=True, forbid_unknown_fields=True):
     requests_per_frame_max: Annotated[
         int,
         Label("Requests per frame"),
-        Meta(ge=0, le=1 << 20, description="requests per client frame; 0 = all that are ready"),
+        Meta(
+            ge=0,
+            le=1 << 20,
+            description="requests per client frame; 0 = all that are ready; sweeps on unmodelled "
+            "hosts choose 1",
+        ),
         Trait.CAPACITY,
         Needs.NODES,
     ] = 0
@@ -797,13 +802,22 @@ class WorkloadConfig(Config, frozen=True, kw_only=True, forbid_unknown_fields=Tr
         Writes,
         Label("Write operation", "{value} writes"),
         Meta(
-            description="80% puts, 10% compare-and-sets and 10% deletes on an empty store (mixed), "
+            description="80% puts, 10% compare-and-sets and 10% deletes (mixed), "
             "or one operation on a preloaded store: exchange returns the former value, insert puts "
             "a new key, and update replaces a tenth of a value"
         ),
         Trait.CAPACITY,
         Needs.RANDOM_KEYS,
     ] = "mixed"
+    kv_start: Annotated[
+        Literal["empty", "filled"],
+        Label("Initial store", "{value} store"),
+        Meta(
+            description="with mixed writes, whether the clients fill the store before the "
+            "measurement; sweeps choose filled, unless that takes too long"
+        ),
+        Needs.RANDOM_KEYS,
+    ] = "empty"
     kv_zipf_skew: Annotated[
         float,
         Label("Zipf skew", "Zipf skew {value}"),

@@ -19,6 +19,7 @@ from typing import Any, NamedTuple, cast
 
 from actors.protocols.node import Effect, ReplaceRecords, Send, Store
 from actors.runtime.journal import RecordFile
+from actors.runtime.service_threads import SERVICE_THREADS
 from actors.runtime.soft_quota import SoftQuota
 from actors.runtime.sync_barrier import SyncBarrier, Write, size_of
 
@@ -58,7 +59,7 @@ class GroupCommit:
         self._model = model
         self._quota = quota
         self._loop = asyncio.get_running_loop()
-        self._thread = ThreadPoolExecutor(1)
+        self._thread = ThreadPoolExecutor(1, initializer=SERVICE_THREADS.exempt)
         """The thread that writes. A thread keeps the CPU affinity with which it has started, so one
         from a shared pool could still be pinned to the cores of an earlier run.
         """

@@ -26,6 +26,7 @@ from actors.operating_system import (
 from actors.runtime.cores import QuotaUsage, cpu_quota
 from actors.runtime.machine import declared_link_mbit_s, number_of_variable
 from actors.runtime.metrics import BIN_S
+from actors.runtime.slow_counter import SmoothedCounter
 from actors.runtime.soft_quota import SoftQuota
 
 CORES_VARIABLE = "PAXOSCOPE_HOST_CORES"
@@ -79,6 +80,24 @@ class Interface:
         return {"network_bytes_out": sent, "network_bytes_in": received}
 
 
+class SmoothedTraffic:
+    """The traffic of an interface in each sample, even if its counters are rarely refreshed."""
+
+    def __init__(self, interface: Interface) -> None:
+        self._interface = interface
+        self._counters: dict[str, SmoothedCounter] = {}
+
+    def counts(self) -> dict[str, float]:
+        """Return `Interface.counts`, which never decrease. Call this first when the load begins."""
+        readings, now_s = self._interface.counts(), time.monotonic()
+        for name in readings.keys() - self._counters.keys():
+            self._counters[name] = SmoothedCounter(readings[name], now_s)
+        return {
+            name: counter.total(readings.get(name, 0.0), now_s)
+            for name, counter in self._counters.items()
+        }
+
+
 class HostMeter:
     """The resources of the node at `ip`, from when this is created.
 
@@ -102,10 +121,12 @@ class HostMeter:
     ) -> None:
         interface = None if ip.startswith("127.") or ip == "::1" else Interface(ip)
         link = interface if is_alone else None
-        self.own_interface = None if has_clients else link
-        """The interface, unless it is the loopback interface, or hosts or clients share it."""
+        traffic = SmoothedTraffic(interface) if interface else None
+        self.own_traffic = traffic if is_alone and not has_clients else None
+        """The interface's traffic, unless it is loopback, or other hosts or clients share it."""
         self._ip = ip
-        self._interface = None if is_modelled else interface
+        self._traffic = None if is_modelled else traffic
+        self._sent_bytes = 0.0
         self._machine = MachineTimes() if measures_machine else None
         self._core_wait = CoreWait()
         is_soft = soft_quota is not None and soft_quota.cores <= host_cores()
@@ -116,7 +137,7 @@ class HostMeter:
         self._at_start = self._read_totals()
         self._totals = self._at_start
         self._queues_due_at_s = time.monotonic()
-        self._shows_queues = bool(self._interface and bytes_waiting_for_network(ip))
+        self._shows_queues = bool(self._traffic and bytes_waiting_for_network(ip))
         self._waiting_bytes = (0, 0)
         self._empty_readings = 0
 
@@ -140,12 +161,17 @@ class HostMeter:
     def sample(self) -> tuple[dict[str, float], dict[str, float]]:
         """Return the gauges, and the counts since the start, which never decrease."""
         before, totals = self._totals, self._read_totals()
-        # Linux may take back idle time, and an interface may be reset.
+        # Linux may take back idle time.
         self._totals = {name: max(total, totals.get(name, 0.0)) for name, total in before.items()}
         counts = {name: total - self._at_start[name] for name, total in self._totals.items()}
-        if self._interface is None:
+        if self._traffic is None:
             return self._limits, counts
         growth = {name: total - before[name] for name, total in self._totals.items()}
+        if traffic := self._traffic.counts():
+            sent_before, self._sent_bytes = self._sent_bytes, traffic["network_bytes_out"]
+            growth["interface_bytes_out"] = self._sent_bytes - sent_before
+            counts["interface_bytes_out"] = self._sent_bytes
+            counts["interface_bytes_in"] = traffic["network_bytes_in"]
         queued, delayed = self._read_queues(growth) if self._shows_queues else (math.nan, math.nan)
         return {**self._limits, "send_queue_bytes": queued, "delayed_bytes": delayed}, counts
 
@@ -153,9 +179,6 @@ class HostMeter:
         totals = {**self._quota.totals(), "core_wait_s": self._core_wait.total_s()}
         if self._machine is not None:
             totals["machine_busy_s"], totals["machine_idle_s"] = self._machine.busy_and_idle_s()
-        if self._interface is not None and (traffic := self._interface.counts()):
-            totals["interface_bytes_out"] = traffic["network_bytes_out"]
-            totals["interface_bytes_in"] = traffic["network_bytes_in"]
         return totals
 
     def _read_queues(self, growth: dict[str, float]) -> tuple[float, float]:

@@ -13,6 +13,9 @@ A thread pays for a long step in slices, and reserves each slice only when the p
 So the threads of a host take turns, as on a slow core. A snapshot blocks its own event loop for as
 long as it would there, and does not hold up the heartbeats of the host's other actor.
 
+A service's threads never pay, so the event loop pays for them after each step. Sleeping does not
+stop them, so they can still exceed the quota, and the run then warns.
+
 Ray's own threads are not charged, nor is the start of a process with its journal replay. All times
 are real, even in a run with time dilation.
 """
@@ -23,6 +26,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from actors.operating_system import CoreWait
+from actors.runtime.service_threads import SERVICE_THREADS
 from actors.runtime.shared_numbers import BUDGET_SUFFIX, SharedNumbers
 
 BURST_S = 0.1
@@ -30,6 +34,12 @@ BURST_S = 0.1
 
 SLICE_S = 0.02
 """The longest sleep that a thread reserves at once. A smaller debt waits for the next payment."""
+
+ARREARS_S = 0.5
+"""The longest sleep that a service's threads can add to the next payment, by working during one.
+
+Without a limit, a thread that never rests would block the event loop for ever longer.
+"""
 
 _SUFFIX = f".quota{BUDGET_SUFFIX}"
 
@@ -40,8 +50,9 @@ _FREE_AT, _IS_LIFTED, _CHARGED_S, _EXHAUSTED_S, _LOST_S = range(_NUMBERS)
 class SoftQuota:
     """One actor's handle on the quota of its `host`, which is a file in the run's `directory`.
 
-    Create it in the thread of the event loop, which is charged from then on. Any other thread that
-    pays is charged from its start. `cpu_s` and `sleep` apply to the calling thread.
+    Create it in the thread of the event loop, which is charged from then on, also for the growth of
+    `service_cpu_s`. Any other thread that pays is charged from its start. `cpu_s` and `sleep` apply
+    to the calling thread.
     """
 
     def __init__(
@@ -53,6 +64,7 @@ class SoftQuota:
         *,
         now: Callable[[], float] = time.monotonic,
         cpu_s: Callable[[], float] = time.thread_time,
+        service_cpu_s: Callable[[], float] = SERVICE_THREADS.cpu_s,
         sleep: Callable[[float], None] = time.sleep,
     ) -> None:
         self._full_cores = cores / dilation
@@ -65,6 +77,8 @@ class SoftQuota:
         self._threads_lock = threading.Lock()
         self._thread = _ThreadAccount()
         self._thread.paid_until_s = cpu_s()
+        self._thread.service_cpu_s = service_cpu_s
+        self._thread.service_paid_s = service_cpu_s()
 
     def set_speed(self, share: float) -> None:
         """Scale the quota, for a slow host."""
@@ -72,7 +86,9 @@ class SoftQuota:
 
     def pay(self) -> None:
         """Sleep until the calling thread's CPU time so far is within the quota."""
-        debt_s = self._cpu_s() - self._thread.paid_until_s
+        account = self._thread
+        service_s = account.service_cpu_s()
+        debt_s = self._cpu_s() - account.paid_until_s + service_s - account.service_paid_s
         slice_s = SLICE_S * self.cores
         if debt_s < slice_s:
             return
@@ -80,7 +96,8 @@ class SoftQuota:
             if (wait_s := self._reserve(min(debt_s, slice_s))) > 0:
                 self._sleep(wait_s)
             debt_s -= slice_s
-        self._thread.paid_until_s = self._cpu_s()  # The payment is not the protocol's work.
+        account.service_paid_s = max(service_s, account.service_cpu_s() - ARREARS_S * self.cores)
+        account.paid_until_s = self._cpu_s()  # The payment is not the protocol's work.
 
     def totals(self) -> dict[str, float]:
         """Return the whole host's seconds so far, under the names of `QuotaUsage.totals`.
@@ -128,6 +145,9 @@ class _ThreadAccount(threading.local):
     def __init__(self) -> None:
         self.paid_until_s = 0.0
         """A reading of the thread's CPU clock."""
+        self.service_cpu_s: Callable[[], float] = lambda: 0.0
+        """Returns the CPU time of the service's threads, if this thread pays for them."""
+        self.service_paid_s = 0.0
         self._core_wait = CoreWait()
         self._waited_s = self._core_wait.total_s()
 

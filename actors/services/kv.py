@@ -24,7 +24,7 @@ from actors.services.kv_commands import (
     read_only,
 )
 from actors.services.kv_trace import KvTrace
-from actors.services.kv_workload import KvWorkload, LoadedKvWorkload
+from actors.services.kv_workload import FilledKvWorkload, KvWorkload, LoadedKvWorkload
 from actors.services.registry import ServiceDefinition
 from actors.services.trace_file import Trace, read_trace
 
@@ -167,7 +167,9 @@ class KvService:
 def _workload(config: WorkloadConfig) -> KvWorkload | KvTrace:
     if config.kv_trace:
         return KvTrace(config)
-    return KvWorkload(config) if config.kv_writes == "mixed" else LoadedKvWorkload(config)
+    if config.kv_writes != "mixed":
+        return LoadedKvWorkload(config)
+    return FilledKvWorkload(config) if config.kv_start == "filled" else KvWorkload(config)
 
 
 SERVICE = ServiceDefinition(

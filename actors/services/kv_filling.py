@@ -1,4 +1,4 @@
-"""How long the key-value store takes to fill if nothing loads it, as with `kv_writes = "mixed"`.
+"""How long the key-value store takes to fill if nothing loads it, as with `kv_start = "empty"`.
 
 It begins empty. Puts add keys and deletes remove them, until both balance. Until then too many gets
 find nothing, and their replies are short, so the throughput drifts. The drift is often too slow to
@@ -21,8 +21,13 @@ FILLING_SHARE_MAX = 0.03
 
 def preloaded_keys(config: WorkloadConfig) -> int:
     """Return how many keys a workload writes once before its other requests."""
-    loads_store = config.service == "kv" and config.kv_writes != "mixed" and not config.kv_trace
-    return config.kv_keys if loads_store else 0
+    loads_store = config.kv_writes != "mixed" or config.kv_start == "filled"
+    return config.kv_keys if loads_store and config.service == "kv" and not config.kv_trace else 0
+
+
+def starts_empty(config: WorkloadConfig) -> bool:
+    """Return whether a workload draws its requests for a key-value store that nothing loads."""
+    return config.service == "kv" and not (config.kv_trace or preloaded_keys(config))
 
 
 def filling_share(config: WorkloadConfig, requests: float) -> float:
@@ -43,7 +48,7 @@ def filling_requests(config: WorkloadConfig) -> int:
 def _share_after(config: WorkloadConfig) -> Callable[[float], float]:
     """Return the function that gives the `filling_share` after a number of requests."""
     get_share = config.kv_get_fraction
-    if config.service != "kv" or config.kv_writes != "mixed" or config.kv_trace or get_share == 1:
+    if not starts_empty(config) or get_share == 1:
         return lambda _: 0.0
     # Conflicting requests all use one key, which is soon present. Only the others matter here.
     spread_share = 1 - config.kv_conflict_fraction

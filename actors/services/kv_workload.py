@@ -6,6 +6,7 @@ arrays, with a row for each request.
 
 - `DrawnWorkload` is the interface. A subclass implements `_draw`.
 - `KvWorkload` draws operations, keys and sizes for a store that begins empty.
+- `FilledKvWorkload` draws the same, after it has filled the store.
 - `LoadedKvWorkload` first inserts all keys, as the benchmark YCSB does.
 """
 
@@ -41,6 +42,8 @@ FIELDS = 10
 MIXED_PUTS = 0.8
 MIXED_DELETES = 0.1
 """The shares of puts and of deletes among mixed writes. The others are compare-and-sets."""
+
+_KEYS_PER_ABSENT_KEY = np.uint64(round(1 + MIXED_PUTS / MIXED_DELETES))
 
 LATEST_SHARE = 0.75
 """Request n reads the keys that were inserted last before request `LATEST_SHARE` * n.
@@ -148,6 +151,30 @@ class KvWorkload(DrawnWorkload):
             sizes = value_bytes * self._relative_size(to_unit(next(draws)))
             value_bytes = np.rint(sizes).astype(np.int64)
         return Commands(operations, keys, contents, value_bytes)
+
+
+class FilledKvWorkload(KvWorkload):
+    """Generates mixed commands for a store that the first requests bring into its balance.
+
+    Puts and deletes balance when one key in nine is absent, so every ninth key is left out. Without
+    writes, none is.
+    """
+
+    def __init__(self, config: WorkloadConfig) -> None:
+        super().__init__(config)
+        self._clients = np.uint64(config.clients)
+        self.loading = self._keys
+        self._has_deletes = config.kv_get_fraction < 1
+
+    def _draw(self, clients: U32s, sequences: U32s) -> Commands:
+        drawn = super()._draw(clients, sequences)
+        request_numbers = count_requests(clients, sequences, self._clients)
+        is_loading = request_numbers < self.loading
+        keys = request_numbers[is_loading]
+        is_absent = self._has_deletes & ((keys + np.uint64(1)) % _KEYS_PER_ABSENT_KEY == 0)
+        drawn.keys[is_loading] = keys
+        drawn.operations[is_loading] = np.where(is_absent, Operation.DELETE, Operation.PUT)
+        return drawn
 
 
 class LoadedKvWorkload(KvWorkload):

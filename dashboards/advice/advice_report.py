@@ -7,10 +7,12 @@ from dashboards.figures.failures import Failure
 from dashboards.figures.selection.choices import FigureChoice
 from dashboards.report import cards, html, suite_report
 from dashboards.report.cards import Card, Face
+from dashboards.report.shown_sweep import ShownSweep
 from dashboards.summary import findings_of
 from experiments.analysis import Sweep
-from experiments.extras.advice.answer import ADVICE_FILE, Advice
+from experiments.extras.advice.answer import Advice
 from experiments.storage import ResultsError, read_runs
+from experiments.storage.side_files import ADVICE_FILE
 from experiments.text import Headline
 from experiments.text.tags import Tag
 
@@ -32,7 +34,8 @@ def render(folder: Path) -> str:
         return html.render("suite.html", **suite_report.sweep_page(sweep) | {"unread": str(error)})
     assert advice is not None, folder
     head = Headline(advice.sentence, [Tag(advice.hosts)], (), "")
-    page = suite_report.page(sweep, suite_report.without_table(head, _figures(sweep, advice)))
+    screen = suite_report.without_table(head, _figures(sweep, advice))
+    page = suite_report.page(ShownSweep.of(sweep), screen)
     return html.render("advice.html", **page, advice=advice)
 
 

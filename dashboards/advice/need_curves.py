@@ -98,5 +98,6 @@ def _add_need(figure: go.Figure, advice: Advice) -> None:
             name="your target",
             mode="markers",
             marker={"symbol": "star", "size": 18, "color": theme.MUTED},
+            cliponaxis=False,  # The target is often the end of an axis.
             hovertemplate="%{y:,.3r} ms",
         )

@@ -19,10 +19,11 @@ from typing import NamedTuple
 from dashboards.app import access, tasks
 from dashboards.app.background import Task
 from dashboards.app.form.destination import numbered_name
-from dashboards.app.result_index import ResultIndex
+from dashboards.app.result_index import ResultIndex, printable
 from dashboards.app.sweep_watcher import SEARCH_S
 from experiments.errors import InputError
 from experiments.jobs import job_file
+from experiments.runner.defaults.suite_defaults import with_defaults
 from experiments.runner.preparation import PreparedSweep
 from experiments.storage import RUNS_FILE, SUITE_FILE
 from experiments.storage.progress_file import STALE_AFTER_S, Progress, forget_jobs
@@ -53,6 +54,8 @@ class RunningCommand(NamedTuple):
     """Whether it is a job that leaves this machine free, which is no node of that cluster."""
     problem: str = ""
     """Why there is no news of the job, or ""."""
+    is_stopping: bool = False
+    """Whether the user has stopped it, and it has not ended yet."""
 
     @property
     def sweep(self) -> str:
@@ -99,6 +102,7 @@ def running_commands(results: ResultIndex) -> list[RunningCommand]:
                     is_job=True,
                     is_remote=is_remote,
                     problem=_for_reader(job.problem, "the cluster is unavailable"),
+                    is_stopping=job.is_stopping and not (job.has_ended or job.problem),
                 )
             )
     for folder, sweep in results.watcher.sweeps().items():
@@ -143,7 +147,14 @@ def _own_command(results: ResultIndex, task: Task) -> RunningCommand:
     is_starting = False
     if progress is None:
         is_starting = _last_run_at_ns(results, task.folder) < started_at_ns
-    return RunningCommand(task.title, task.folder, progress, is_ours=True, is_starting=is_starting)
+    return RunningCommand(
+        task.title,
+        task.folder,
+        progress,
+        is_ours=True,
+        is_starting=is_starting,
+        is_stopping=results.background.is_stopping(task.folder),
+    )
 
 
 def unfinished_folders(results: ResultIndex, running: Sequence[RunningCommand]) -> list[str]:
@@ -157,6 +168,18 @@ def unfinished_folders(results: ResultIndex, running: Sequence[RunningCommand]) 
     )
     folders += [folder for folder, sweep in results.watcher.sweeps().items() if sweep.was_killed]
     return sorted(set(folders) - {command.folder for command in running})
+
+
+def stopped_before_first_run(results: ResultIndex) -> str:
+    """Return the latest sweep if it was stopped before its first run; otherwise ""."""
+    stopped = set(unfinished_folders(results, running_commands(results)))
+    begun = [
+        (at_ns, name)
+        for name, (at_ns, _size) in results.stamps(SUITE_FILE).items()
+        if name in stopped and results.awaits_runs(name) and printable(name) == name
+    ]
+    begun_at_ns, name = max(begun, default=(0, ""))
+    return name if begun_at_ns > _last_run_at_ns(results, ".") else ""
 
 
 def _last_run_at_ns(results: ResultIndex, folder: str) -> int:
@@ -242,7 +265,7 @@ def start_cluster_suites(results: ResultIndex) -> str:
         ]
         _refuse_if_blocked(results, jobs[0])
         for name, folder in zip(tasks.CLUSTER_SUITES, folders, strict=True):
-            _store_suite(results.root / folder, load_suite(name), is_job=True)
+            _store_suite(results.root / folder, with_defaults(load_suite(name)), is_job=True)
         results.background.start(*jobs)
     return folders[0]
 

@@ -21,6 +21,7 @@ from dashboards.app.following import Change
 from dashboards.app.result_index import ResultIndex
 from experiments.errors import InputError
 from experiments.storage import CurrentRun
+from experiments.storage.progress_file import Progress
 from experiments.text import format_duration
 
 PATH = "/activity"
@@ -72,6 +73,20 @@ def connect(app: Dash, results: ResultIndex) -> None:
 def results_link(folder: str) -> str:
     """Return the address of the page "Results" for the command of a folder."""
     return f"/?{urlencode({'folder': folder})}"
+
+
+def progress_text(progress: Progress) -> str:
+    """Return how far a command has come, such as "4 of 44 runs, about 2 min left"."""
+    parts = [f"{progress.ended} of {progress.runs} runs"]
+    if progress.is_only_correcting:
+        parts.append("repeating some with corrected settings")
+    if progress.waiting_for:
+        parts.append(f"waiting for {progress.waiting_for}")
+    else:
+        parts.append(f"about {format_duration(progress.remaining_s)} left")
+    if progress.failed:
+        parts.append(f"{progress.failed} failed")
+    return ", ".join(parts)
 
 
 def is_sensitive(run: CurrentRun) -> bool:
@@ -131,19 +146,16 @@ def _current_runs(running: list[RunningCommand]) -> list[CurrentRun]:
 def _command_row(command: RunningCommand) -> dict[str, Any]:
     progress = command.progress
     if progress is not None:
-        share_done = progress.ended / max(1, progress.runs)
-        time_left = format_duration(progress.remaining_s)
-        text = f"{progress.ended} of {progress.runs} runs, about {time_left} left"
-        if progress.waiting_for:
-            text = f"{progress.ended} of {progress.runs} runs, waiting for {progress.waiting_for}"
-        if progress.failed:
-            text += f", {progress.failed} failed"
+        share_done = progress.ended / max(1, progress.runs + progress.is_only_correcting)
+        text = progress_text(progress)
     elif command.is_starting:
         share_done = 0.0
         text = "starting"
     else:
         share_done = 1.0
         text = command.last_step
+    if command.is_stopping:
+        text = "stopping; finished runs stay"
     if command.problem:
         text = command.problem
     elif command.is_job:
@@ -155,7 +167,7 @@ def _command_row(command: RunningCommand) -> dict[str, Any]:
         "text": text,
         "share": share_done,
         "address": results_link(command.folder),
-        "button": label if command.is_ours else "",
+        "button": label if command.is_ours and not command.is_stopping else "",
         "action": action,
         "has_failed": False,
     }

@@ -142,6 +142,11 @@ class BackgroundCommand:
             started.is_stopped_by_user = True
         self._terminate(started)
 
+    def is_stopping(self, folder: str) -> bool:
+        """Return whether the user has stopped the command of this folder, and it is still alive."""
+        started = self._started
+        return started is not None and started.task.folder == folder and started.is_stopped_by_user
+
     def dismiss(self, folder: str) -> None:
         """Forget the failure of the command of this folder."""
         with self._lock:

@@ -7,18 +7,18 @@ Most functions return a component of Dash or of Mantine (`dmc`), a library of wi
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
-from urllib.parse import quote, urlencode
 
 import dash_mantine_components as dmc
 import pandas as pd
 import plotly.graph_objects as go
 from dash import Dash, Input, Output, dcc, html
 
-from dashboards.app import export, form_links, prefix
+from dashboards.app import export, form_links, prefix, result_views
 from dashboards.figures.failures import Failure
 from dashboards.figures.style import theme
 from dashboards.report.html import PLOTLY_CONFIG
-from experiments.analysis import Cell, OperatingPoint, Question, group_by_rule
+from dashboards.report.sweep_view import SweepView
+from experiments.analysis import Cell, group_by_rule
 from experiments.analysis.warnings.rules import RULES
 from experiments.schema import MEASURES
 from experiments.text.numbers import cell_text, interval_text
@@ -143,29 +143,15 @@ def report_link(name: str, class_name: str = "link", baseline: str = "") -> Any:
     return prefix.link("Report", report_address(name, baseline), refresh=True, className=class_name)
 
 
-def report_address(name: str, baseline: str = "", chosen: OperatingPoint | None = None) -> str:
+def report_address(name: str, baseline: str = "") -> str:
     """Return the path of a folder's report, which also covers a `baseline` if there is one."""
-    choices = ({"baseline": baseline} if baseline else {}) | (chosen.options if chosen else {})
-    query = f"?{urlencode(choices)}" if choices else ""
-    # The root has the name ".", which browsers remove from the end of an address.
-    return f"/report/{'' if name == '.' else quote(name)}{query}"
+    return result_views.report_address(SweepView(name, baseline))
 
 
-def table_address(
-    name: str,
-    ending: str,
-    question: Question,
-    percentile: str,
-    baseline: str,
-    *,
-    chosen: OperatingPoint | None = None,
-) -> str:
-    """Return the path of the comparison table of a folder, as "csv" or as "tex"."""
-    choices = {"folder": name, "subject": question.subject, "measure": question.measure}
-    if baseline:
-        choices["baseline"] = baseline
-    shown = {"percentile": percentile, **(chosen.options if chosen else {})}
-    return f"/table.{ending}?{urlencode(choices | shown)}"
+def view_link(text: str, view: SweepView, **props: Any) -> Any:
+    """Return a link to "Results" that also keeps the switches that the reader moves later."""
+    link_id = export.view_link_id(f"{text} {view.folder}")
+    return prefix.link(text, result_views.page_address(view), id=link_id, **props)
 
 
 def link_control_id(parameter: Any, shown: Any) -> dict[str, Any]:

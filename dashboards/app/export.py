@@ -21,22 +21,28 @@ _ITEMS = {
     "code": "Python code",
 }
 
-PAPER_DIALOG = "paper-dialog"
-"""The id of the "Runs" page's dialog, whose print images the server draws."""
+_PAPER_OF_RESULTS = {"result-paper": "For a paper (PDF)"}
+_PAPER_OF_RUNS = {"paper": "For a paper (PDF, SVG, PNG)"}
+"""The items that open a page's `PaperDialog`, by its prefix."""
 
 _ITEMS_OF_RUNS = {
     "link": _ITEMS["link"],
-    PAPER_DIALOG: "For a paper (PDF, SVG, PNG)",
+    **_PAPER_OF_RUNS,
     "csv": _ITEMS["csv"],
     "code": _ITEMS["code"],
 }
 
 
-def menu(name: str, *, has_code: bool) -> Any:
-    """Return the menu "Export" of the graph with the id {"graph": name}."""
+def menu(name: str, *, has_code: bool, is_of_view: bool = False) -> Any:
+    """Return the menu "Export" of the graph with the id {"graph": name}.
+
+    `is_of_view` says whether it is a figure of the view on "Results".
+    """
     label = {"aria-label": f"Export the figure {name}"}
     button = dmc.Button("Export", id={"share": name}, size="compact-xs", variant="default", **label)
     offered = _ITEMS_OF_RUNS if name == "runs" else _ITEMS
+    if is_of_view:
+        offered = offered | _PAPER_OF_RESULTS
     items = [
         dmc.MenuItem(text, id={"graph": name, "take": kind})
         for kind, text in offered.items()
@@ -45,23 +51,36 @@ def menu(name: str, *, has_code: bool) -> Any:
     return dmc.Menu([dmc.MenuTarget(button), dmc.MenuDropdown(items)], position="bottom-end")
 
 
-def page_menu(files: Mapping[str, str], graphs: Mapping[str, str]) -> Any:
-    """Return one menu for a whole page.
+def page_menu(files: Mapping[str, str], graphs: Mapping[str, str], table_code: str = "") -> Any:
+    """Return one menu for the page "Results".
 
     `files` maps download labels to paths, and `graphs` maps graph names to titles.
     """
     items = [
-        dmc.MenuItem(text, href=prefix.address(path), refresh=True) for text, path in files.items()
+        dmc.MenuItem(text, id=view_link_id(text), href=prefix.address(path), refresh=True)
+        for text, path in files.items()
     ]
+    if table_code:
+        items.append(dmc.MenuItem("Table (Python)", id={"graph": "table", "take": "code"}))
     first = next(iter(graphs), "")
     if first:
         items.append(dmc.MenuItem(_ITEMS["link"], id={"graph": first, "take": "link"}))
     for name, title in graphs.items():
         items += [dmc.MenuDivider(), dmc.MenuLabel(title)]
-        kinds = [kind for kind in _ITEMS if kind != "link"]
-        items += [dmc.MenuItem(_ITEMS[kind], id={"graph": name, "take": kind}) for kind in kinds]
+        items += [
+            dmc.MenuItem(text, id={"graph": name, "take": kind})
+            for kind, text in (_ITEMS | _PAPER_OF_RESULTS).items()
+            if kind != "link"
+        ]
     button = dmc.Button("Export", id={"share": first}, variant="default")
-    return dmc.Menu([dmc.MenuTarget(button), dmc.MenuDropdown(items)], position="bottom-end")
+    dropdown = dmc.MenuDropdown(items, mah="80vh", style={"overflowY": "auto"})
+    whole = dmc.Menu([dmc.MenuTarget(button), dropdown], position="bottom-end")
+    return html.Div([whole, dcc.Store(id={"table-code": "table"}, data=table_code)])
+
+
+def view_link_id(name: Any) -> dict[str, Any]:
+    """Return the id of a link that has the page's view. `results.js` keeps its switches current."""
+    return {"view-link": name}
 
 
 def shared_components() -> Any:
@@ -73,7 +92,7 @@ def shared_components() -> Any:
             dmc.Modal(
                 dmc.CodeHighlight(id="export-code", code="", language="python"),
                 id="export-shown",
-                title="Python that draws this figure",
+                title="Python code",
                 size="xl",
             ),
         ]
@@ -90,6 +109,8 @@ def connect(app: Dash) -> None:
         Input({"graph": ALL, "take": ALL}, "n_clicks"),
         State({"graph": ALL}, "figure"),
         State({"code": ALL}, "data"),
+        State({"table-code": ALL}, "data"),
+        State("templates", "data"),
         prevent_initial_call=True,
     )
 

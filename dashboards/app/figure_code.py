@@ -1,9 +1,10 @@
-"""Writes the Python program that draws a figure of the dashboard from the stored results."""
+"""Writes the Python program that makes a figure or table of the dashboard from stored results."""
 
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from dashboards.figures.selection.choices import FigureChoice
+from dashboards.report.shown_sweep import ShownSweep
 from experiments.analysis import Sweep
 from experiments.storage.joined_runs import BASELINE_PATH
 
@@ -44,11 +45,28 @@ def choice_code(sweep: Sweep, choice: FigureChoice, *, names_runs: bool = False)
     run_ids = sweep.runs["run_id"].tolist() if is_subset else []
     name = choice.plot.__name__
     if BASELINE_PATH in sweep.runs:
-        baseline = Path(sweep.runs[BASELINE_PATH].iloc[0])
-        lines = ["import paxoscope", "", f"baseline = {_load(baseline)}"]
-        lines.append(f"results = {_load(sweep.folder)}.with_baseline(baseline)")
-        return _program(lines, name, choice.options)
+        return _program(_lines_to_load(sweep), name, choice.options)
     return figure_code({sweep.folder: ""}, name, run_ids, **choice.options)
+
+
+def table_code(shown: ShownSweep) -> str:
+    """Return a program that prints the table of a view."""
+    question, chosen = shown.table.question, shown.operating_point
+    options = {"subject": question.subject, "measure": question.measure}
+    arguments = (options | (chosen.options if chosen else {})).items()
+    call = ", ".join(f"{key}={value!r}" for key, value in arguments if value != "")
+    lines = [*_lines_to_load(shown.sweep), f"table = results.table({call})", "print(table)\n"]
+    return "\n".join(lines)
+
+
+def _lines_to_load(sweep: Sweep) -> list[str]:
+    """Return the lines that define `results`, with the sweep's baseline if it has one."""
+    assert sweep.folder is not None
+    lines, results = ["import paxoscope", ""], f"results = {_load(sweep.folder)}"
+    if BASELINE_PATH not in sweep.runs:
+        return [*lines, results]
+    baseline = Path(sweep.runs[BASELINE_PATH].iloc[0])
+    return [*lines, f"baseline = {_load(baseline)}", f"{results}.with_baseline(baseline)"]
 
 
 def _load(folder: Path) -> str:

@@ -6,7 +6,6 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
-from dashboards.figures.drawing.grid import PLACEHOLDER
 from experiments.text import plain_text, plain_values
 
 Json = Mapping[str, Any]
@@ -18,7 +17,7 @@ def figure_to_table(figure: Json) -> pd.DataFrame:
     Columns: each setting whose value the figure prints; `panel` if there are several; `trace`,
     the name in the legend; one for each axis, named by its title; `<title>, low` and
     `<title>, high` if there are error bars; `marks` if a value is interpolated. Entries of the
-    legend and numbers written on bars are left out.
+    legend, guide lines and numbers written on bars are left out.
     A figure whose coordinates mean nothing records its own `table`.
     """
     if rows := _facts(figure["layout"]).get("table"):
@@ -28,7 +27,7 @@ def figure_to_table(figure: Json) -> pd.DataFrame:
     tables = []
     for trace in traces:
         table = _trace_points(trace, figure["layout"])
-        table.insert(0, "trace", plain_text(trace.get("name") or ""))
+        table.insert(0, "trace", _trace_name(trace, figure["layout"]))
         if len(panels) > 1:
             axes = _axes_of(trace)
             number = 1 + panels.index(axes)
@@ -52,9 +51,24 @@ def _escape_formula(cell: object) -> object:
     return f"'{cell}" if is_formula else cell
 
 
+def _trace_name(trace: Json, layout: Json) -> str:
+    """Return a trace's name. Beside a further percentile, a curve also names its own."""
+    name, measure = trace.get("name") or "", _facts(layout).get("main_measure")
+    is_main = measure and name == trace.get("legendgroup")
+    return plain_text(f"{name}, {measure}" if is_main else name)
+
+
 def _is_decoration(trace: Json) -> bool:
-    """Return whether a trace has only the numbers on bars, or only fills an empty panel."""
-    return trace.get("mode") == "text" or trace.get("meta") == PLACEHOLDER
+    """Return whether a trace is only a reading aid: a label, a guide or an empty panel's filler.
+
+    Lines and markers without hover labels are guides, unless they have `marks` as data has.
+    """
+    is_inert = trace["type"] == "scatter" and trace.get("hoverinfo") == "skip"
+    return trace.get("mode") == "text" or (is_inert and not _has_marks(trace))
+
+
+def _has_marks(trace: Json) -> bool:
+    return isinstance(trace.get("meta"), list | tuple)
 
 
 def _trace_points(trace: Json, layout: Json) -> pd.DataFrame:
@@ -72,7 +86,7 @@ def _trace_points(trace: Json, layout: Json) -> pd.DataFrame:
         )
     x_columns = _axis_columns(trace, "x", x_title, x)
     y_columns = _axis_columns(trace, "y", y_title, y)
-    marks = {"marks": trace["meta"]} if isinstance(trace.get("meta"), list | tuple) else {}
+    marks = {"marks": trace["meta"]} if _has_marks(trace) else {}
     table = pd.DataFrame(x_columns | y_columns | marks)
     return table.dropna(subset=[x_title, y_title], how="all")
 

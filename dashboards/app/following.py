@@ -133,6 +133,7 @@ def tokens(results: ResultIndex, changes: Iterable[Change], folder: str = "") ->
         state: list[object] = [state_of_commands]
         if change in (Change.PROGRESS, Change.METRICS):
             state += [_visible_state(progress, change) for progress in progresses]
+            state += [command.is_stopping for command in running]
         elif change == Change.CLUSTER:
             state.append(results.cluster_state)
         elif change == Change.RUNS:

@@ -69,7 +69,7 @@ def layout(root: Path, prefix: str) -> Any:
         dcc.Store(id="templates", data=templates),
         export.shared_components(),
     ]
-    return _frame(menu, [activity_bar, page, kept], shared)
+    return _frame(menu, [_page_state(), activity_bar, page, kept], shared)
 
 
 def single_page_layout() -> Any:
@@ -95,6 +95,12 @@ def connect(app: Dash) -> None:
     # `pageShown` does everything that must happen after a change of page. It cannot be split,
     # because Dash runs only one of several callbacks that have the same inputs and no outputs.
     app.clientside_callback(ClientsideFunction("activity", "pageShown"), Input("title", "data"))
+    app.clientside_callback(
+        ClientsideFunction("pageState", "navigating"),
+        Input("address", "pathname"),
+        Input("address", "search"),
+        prevent_initial_call=True,
+    )
     # `dress` gives every figure the template of the current scheme, light or dark.
     app.clientside_callback(
         ClientsideFunction("paxoscope", "dress"),
@@ -104,6 +110,19 @@ def connect(app: Dash) -> None:
         State("templates", "data"),
         prevent_initial_call="initial_duplicate",
     )
+
+
+def _page_state() -> Any:
+    """Return the notices that `page_state.js` shows while the page is not up to date."""
+    offline = (
+        "The dashboard's server does not answer, so this page may be out of date and cannot start "
+        "or stop anything. It continues when the server is back."
+    )
+    notices = [
+        html.Div("Loading\N{HORIZONTAL ELLIPSIS}", id="loading", role="status"),
+        html.Div(offline, id="offline", role="alert"),
+    ]
+    return html.Div(notices)
 
 
 def _frame(menu: list[Any], content: list[Any], shared: list[Any]) -> Any:

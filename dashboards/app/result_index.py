@@ -21,6 +21,8 @@ from flask import g, has_app_context, has_request_context
 from dashboards.app.background import BackgroundCommand
 from dashboards.app.sweep_watcher import SweepWatcher
 from experiments.analysis import Sweep, SweepPair, aggregate_repeats, rows_of
+from experiments.analysis.last_suite import last_suite
+from experiments.analysis.setting_origins import SettingOrigins
 from experiments.analysis.sweep_pair import Side
 from experiments.analysis.warnings.result_checks import (
     COLUMNS,
@@ -207,6 +209,16 @@ class ResultIndex:
         The index holds the id of each point. It stays the same when runs are added.
         """
         return _concat(folder.points for folder in self._read_all(names))
+
+    def origins(self, names: Iterable[str]) -> SettingOrigins:
+        """Return who has set the settings in the runs of folders. One must be readable."""
+        readable = [name for name in dict.fromkeys(names) if not self.problem(name)]
+
+        def compute() -> SettingOrigins:
+            suites = (last_suite(self.root / name) for name in readable)
+            return SettingOrigins.of(self.runs(readable), suites)
+
+        return self.cached("origins", readable, compute)
 
     def sweep(self, name: str, baseline: str = "") -> Sweep:
         """Return a folder's sweep, joined with a baseline if given. Raises InputError."""
@@ -465,7 +477,7 @@ def _point_ids(folder: str, table: pd.DataFrame) -> list[str]:
     The id is a hash of the folder's name and the point's settings. Links contain it, so it must not
     depend on the machine or the release.
     """
-    keys = [*POINT, "run_length", "planned"]
+    keys = [*POINT, "run_length", "planned", "fitted"]
     points = (dict(zip(keys, row, strict=True)) for row in rows_of(table, keys))
     identities = (repr((folder, *linked_settings(point))) for point in points)
     return [blake2b(identity.encode(), digest_size=8).hexdigest() for identity in identities]

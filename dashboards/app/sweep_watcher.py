@@ -8,6 +8,7 @@ import time
 from collections.abc import Sequence
 from typing import NamedTuple, Protocol
 
+from dashboards.app.background import BackgroundCommand
 from experiments.storage.progress_file import STALE_AFTER_S, Progress
 
 SEARCH_S = 1.0
@@ -23,6 +24,8 @@ An open page polls more often than this.
 class ProgressFiles(Protocol):
     """Finds and reads the progress files below a root, as `ResultIndex` does."""
 
+    background: BackgroundCommand
+
     def sweeps(self) -> list[str]:
         """Return the names of the folders with a progress file."""
 
@@ -35,6 +38,8 @@ class WatchedSweep(NamedTuple):
 
     progress: Progress
     seconds_since_update: float
+    is_stopping: bool = False
+    """Whether the user has stopped it from this dashboard."""
 
     @property
     def was_killed(self) -> bool:
@@ -77,7 +82,8 @@ class SweepWatcher:
         progress = self._results.progress(name)
         if progress is None:
             return None
-        return WatchedSweep(progress, self._age_s(name, progress))
+        is_stopping = self._results.background.is_stopping(name)
+        return WatchedSweep(progress, self._age_s(name, progress), is_stopping)
 
     def _names(self) -> Sequence[str]:
         """Return the folders with a progress file, from a search at most `SEARCH_S` ago."""

@@ -24,6 +24,7 @@ from experiments.errors import InputError
 from experiments.jobs.cluster_state import ClusterState
 from experiments.jobs.job_file import read_jobs
 from experiments.reproduction.real_hosts.stored import HARDWARE_KEY
+from experiments.runner.defaults.suite_defaults import with_defaults
 from experiments.runner.progress.suite_estimate import expected_total_s
 from experiments.storage import SUITE_FILE, ResultsError, read_suite
 from experiments.storage.reproduction_files import OPTIONS_FILE, known_options
@@ -87,7 +88,8 @@ def task_of_folder(name: object, root: Path, cluster: ClusterState | None = None
         raise InputError(f"{name}: holds a search; repeat `paxoscope tune` in a terminal")
     entries = origin.entries | {NAME: name}
     checked, _ = ready_to_start(review(origin, entries, root, RESERVED, cluster, is_job=is_job))
-    if checked != origin.suite:  # The command reads the file, and not what was checked.
+    # The command reads the file, and not what was checked. It decides anew about the survey.
+    if replace(checked.as_asked(), survey=origin.suite.survey) != origin.suite:
         raise InputError(f"{name}: its suite was not stored by Paxoscope; run it in a terminal")
     return stored_task(name, root, cluster, is_job=is_job)
 
@@ -149,7 +151,7 @@ def _has_built_in_suite(folder: Path) -> bool:
     except (ResultsError, msgspec.ValidationError):
         return False
     built_in = load_suite(folder.name)
-    return replace(stored, description=built_in.description, survey=None) == built_in
+    return replace(stored.as_asked(), description=built_in.description, survey=None) == built_in
 
 
 def _has_other_suite(folder: Path) -> bool:
@@ -183,7 +185,7 @@ def expected_s(task: Task) -> float:
     if task.folder == REPRODUCTION:
         return _reproduction_s()
     _, name_or_path, *_ = task.arguments
-    return size.expected_time_s(load_suite(name_or_path))
+    return size.expected_time_s(with_defaults(load_suite(name_or_path)))
 
 
 @cache

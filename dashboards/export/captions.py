@@ -15,6 +15,7 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.export.tables import shown_rows, table_caveats
+from dashboards.figures import headline
 from dashboards.figures.catalogue import entry_of
 from dashboards.figures.drawing.curves import at_lowest_load, size_name, varies
 from dashboards.figures.drawing.grid import facts_of
@@ -23,12 +24,20 @@ from dashboards.figures.drawing.view import View
 from dashboards.figures.latency import delay_measures
 from dashboards.figures.offloading import baseline_protocol, low_load_points
 from dashboards.figures.style import theme
-from experiments.analysis import KEYS, REGION, Sweep, aggregate_repeats, place_in_regions
+from experiments.analysis import (
+    KEYS,
+    REGION,
+    OperatingPoint,
+    Sweep,
+    aggregate_repeats,
+    has_lifted_quota,
+    place_in_regions,
+)
 from experiments.schema import (
     DOWNTIME,
     LOWER_LOADS,
     MEAN_LATENCY,
-    P99,
+    RATE,
     has_peaks,
     is_valid,
     runs_in,
@@ -46,6 +55,7 @@ from experiments.text import (
     has_clients_beside_host_0,
     hosts_of,
     kind_of_intervals,
+    measure_name,
     protocol_names,
     sentence,
     setting_noun,
@@ -53,6 +63,14 @@ from experiments.text import (
     where_clients_were,
     workload_name,
 )
+
+_ALONG_SUBJECT = (
+    headline.throughput,
+    headline.latency,
+    headline.latency_at_rate,
+    headline.request_cost,
+)
+"""The figures whose axes depend on the sweep, so that their captions must name them."""
 
 
 def of_table(sweep: Sweep) -> str:
@@ -66,9 +84,11 @@ def of_table(sweep: Sweep) -> str:
     parts = [f"Throughput and latency of {protocol_names(valid)}.", _setup_sentence(valid)]
     if intervals := kind_of_intervals(table.points):
         parts.append(f"Each number is the median of the repeats, with {intervals} in parentheses.")
-    is_p99_shown = P99 in (PERCENTILE_COLUMNS[sweep.percentile], table.question.measure)
-    if is_p99_shown and any(row.cell(P99).has_wide_run_interval for row in shown_rows(table)):
-        parts.append("An imprecise single-run p99 has its 95% confidence interval in parentheses.")
+    shown = dict.fromkeys([PERCENTILE_COLUMNS[sweep.percentile], table.question.measure])
+    for measure in shown:
+        if any(row.cell(measure).has_wide_run_interval for row in shown_rows(table)):
+            name = f"An imprecise single-run {measure_name(measure)}"
+            parts.append(f"{name} has its 95% confidence interval in parentheses.")
     if (table.points["overloaded"] > 0).any():
         parts.append("A dash replaces the latency of an overloaded point.")
     notes = (f"{each.mark} {each.text}".strip() for each in table_caveats(sweep, table))
@@ -87,6 +107,14 @@ def of_figure(
     If the user has chosen its axes, they replace the first sentence of `plot.caption`.
     """
     shown_runs = with_printed_values(figure, entry_of(plot).shown(runs[is_valid(runs)]))
+    is_light = has_lifted_quota(shown_runs)
+    if (
+        plot in _ALONG_SUBJECT
+        and is_light.any()
+        and is_light.equals(shown_runs["peak_role"] == RATE)
+    ):
+        # Without a curve, one figure has the peaks, and the other the light load without a quota.
+        shown_runs = shown_runs[is_light == (plot in (headline.latency, headline.latency_at_rate))]
     if run_ids := facts_of(figure).get("run_ids"):
         shown_runs = shown_runs[shown_runs["run_id"].isin(run_ids)]
 
@@ -99,6 +127,21 @@ def of_figure(
         filled_caption = " ".join([_axes_sentence(figure), *further_sentences])
     words = filled_caption.split()  # This drops the extra space that an empty phrase leaves.
     return " ".join([*words, *_explain_marks(figure, shown_runs), _setup_sentence(shown_runs)])
+
+
+def of_sweep_figure(plot: theme.FigureType[...], figure: go.Figure, sweep: Sweep) -> str:
+    """Return the caption of a figure that a sweep's page shows."""
+    runs, chosen = sweep.runs, OperatingPoint.chosen_for(sweep.runs)
+    if chosen and not chosen.is_peak:  # Its readings come from the open loops alone.
+        runs = runs[runs["arrival_rate_rps"] > 0]
+    return of_figure(plot, figure, runs, has_own_axes=plot in _ALONG_SUBJECT)
+
+
+def take_notes(figure: go.Figure) -> None:
+    """Move the notes that a screen prints above a figure's panels into its caption."""
+    facts = facts_of(figure)
+    if notes := [sentence(each.removesuffix(".")) for each in facts.get("notes", ())]:
+        figure.layout.meta = {**facts, "notes": [], "marks": [*notes, *facts.get("marks", ())]}
 
 
 def with_printed_values(figure: go.Figure, table: pd.DataFrame) -> pd.DataFrame:
@@ -125,7 +168,9 @@ def _axes_sentence(figure: go.Figure) -> str:
     title = str(figure.layout.title.text).lower()
     if title == f"peak {y}":
         y = title
-    elif load := re.fullmatch(rf"{re.escape(y.lower())}( at [\w,./():≤ ]+)", title):
+    elif load := re.fullmatch(
+        rf"(?:{re.escape(y.lower())}|[\w. ]+(?= at \d))( at [\w,./():≤ ]+)", title
+    ):
         y += load[1]
     relation = f"vs. {x}" if x else f"by {setting_noun(facts['x'] or REGION)}"
     return sentence(f"{y} {relation}")
@@ -222,9 +267,12 @@ def _explain_marks(figure: go.Figure, runs: pd.DataFrame) -> Iterator[str]:
     for prefix, explanation in _MARKS.items():
         if any(name.startswith(prefix) for name in names):
             yield explanation
-    if theme.has_error_bars(figure):
-        intervals = kind_of_intervals(aggregate_repeats(runs))
+    if not theme.has_error_bars(figure):
+        return
+    if intervals := kind_of_intervals(aggregate_repeats(runs)):
         yield f"We plot the median of the repeats, and error bars show {intervals}."
+    else:  # Without repeats, only readings of curves and percentiles have intervals.
+        yield "Error bars show 95% intervals."
 
 
 # --- Conditions ---------------------------------------------------------------------------------

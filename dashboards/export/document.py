@@ -115,9 +115,8 @@ def _figures(sweep: Sweep) -> Iterator[tuple[str, go.Figure, str]]:
         figure = FigureChoice(plot).draw(sweep)
         if isinstance(figure, Failure):
             raise InputError(f"{sweep.folder}: {figure.heading}. {figure.reason}")
-        is_along_subject = plot in (headline.throughput, headline.latency, headline.request_cost)
-        caption = captions.of_figure(plot, figure, sweep.runs, has_own_axes=is_along_subject)
-        yield plot.__name__, figure, caption
+        captions.take_notes(figure)
+        yield plot.__name__, figure, captions.of_sweep_figure(plot, figure, sweep)
 
 
 def _draw_images(

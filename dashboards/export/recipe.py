@@ -50,14 +50,16 @@ class Recipe:
         return runs[runs["is_wanted"]].drop(columns="is_wanted")
 
     def draw(self) -> go.Figure:
-        """Draw the figure for a screen. Raises InputError if it does not apply to the runs."""
+        """Draw the figure without its notes, which the `caption` has. Raises InputError."""
         if not self.name:
             raise InputError("figure '': must be the name of a figure, such as throughput")
         entry = CATALOGUE.get(self.name)
         if len(self.folders) > 1 and entry and not entry.takes_points:
             reason = "reads the tables of a single folder; leave out --with"
             raise InputError(f"figure {self.name!r}: {reason}")
-        return figures.figure(self.folders[0], self.name, self.runs, view=None, **self.options)
+        figure = figures.figure(self.folders[0], self.name, self.runs, view=None, **self.options)
+        captions.take_notes(figure)
+        return figure
 
     def caption(self, figure: go.Figure) -> str:
         """Return the caption of the figure that `draw` has returned."""

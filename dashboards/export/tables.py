@@ -2,10 +2,12 @@
 
 `result_table` makes a DataFrame of the comparison table, whose measured cells are `Marked`.
 `to_latex` and `to_markdown` format such a table, after each column has become a `_Column` of texts.
+`shown_as_latex` formats the texts of a page's table instead, cell for cell.
 """
 
 import math
-from collections.abc import Iterable, Sequence
+import re
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
 from numbers import Real
 from operator import attrgetter
@@ -19,7 +21,6 @@ from experiments.analysis import (
     INTERPOLATED,
     LOADS,
     TIE,
-    WARNED,
     Cell,
     ColumnMarks,
     ComparisonTable,
@@ -45,7 +46,9 @@ from experiments.suite import PERCENTILE_COLUMNS, SHOWN_CHOICES
 from experiments.text import (
     MISSING_VALUE,
     Caveat,
+    Headline,
     Names,
+    TextTable,
     ends_text,
     footnotes,
     format_significant,
@@ -55,6 +58,7 @@ from experiments.text import (
     marked_caveats,
     marked_heading,
     measure_heading,
+    missing_caveats,
     queueing_caveats,
     safely_rounded,
     setting_heading,
@@ -71,7 +75,23 @@ _RELATIONS = {AT_LEAST: r"\geq ", AT_MOST: r"\leq ", TIE: r"\approx ", INTERPOLA
 """The marks that stand before a number, as siunitx takes them."""
 
 _IN_SIUNITX = str.maketrans({**_RELATIONS, MISSING_VALUE: "{--}"})
-_IN_REMARKS = str.maketrans({"\N{EN DASH}": "--", WARNED: r"\dag{}", INTERPOLATED: r"$\sim$"})
+_IN_REMARKS = str.maketrans(
+    {
+        "\N{EN DASH}": "--",
+        "\N{INFINITY}": r"$\infty$",
+        "\N{MULTIPLICATION SIGN}": r"$\!\!\times$",
+        INTERPOLATED: r"$\sim$",
+    }
+)
+"""Spellings that a table prefers to those of `latex_text`."""
+
+_PHRASE_LENGTH_MAX = 19
+"""The characters that fit in one line of a wrapped cell."""
+
+_SHOWN_NUMBER = re.compile(
+    rf"(?P<signs>[{''.join(_RELATIONS)}\s]*)(?P<digits>[\d,.]+|{MISSING_VALUE})(?P<rest>.*)"
+)
+"""A number in a page's table, split for siunitx."""
 
 
 class Marked(NamedTuple):
@@ -93,19 +113,34 @@ class Marked(NamedTuple):
         return cls(estimate, column.mark(number))
 
 
-def latex_with_notes(sweep: Sweep, table: ComparisonTable, percentile: str = "") -> str:
+def shown_as_latex(head: Headline, texts: TextTable) -> str:
+    """Return a page's table as LaTeX, with its headline as comments before it."""
+    about = [head.title, head.conditions, head.answer]
+    notes = [texts.about_repeats] if texts.about_repeats else []
+    table = _latex_table(list(_shown_columns(texts)), [*notes, *_footnotes(texts.caveats)])
+    return _comments(about) + table + _comments(each.detail for each in texts.caveats)
+
+
+def latex_with_notes(sweep: Sweep, table: ComparisonTable) -> str:
     """Return the `result_table` as LaTeX with short footnotes. Their details follow as comments."""
-    caveats = table_caveats(sweep, table, percentile)
-    notes = [f"{note.mark} {note.labels}".strip() for note in footnotes(caveats)]
-    comments = "".join(f"% {' '.join(each.detail.split())}\n" for each in caveats)
-    return to_latex(result_table(table, percentile), notes) + comments
+    caveats = table_caveats(sweep, table)
+    latex = to_latex(result_table(table), _footnotes(caveats))
+    return latex + _comments(each.detail for each in caveats)
 
 
-def table_caveats(sweep: Sweep, table: ComparisonTable, percentile: str = "") -> list[Caveat]:
+def table_caveats(sweep: Sweep, table: ComparisonTable) -> list[Caveat]:
     """Return the caveats of the whole sweep, and then the footnotes of the `result_table`."""
-    columns = [column.marks for column in _number_columns(table, percentile)]
-    marked = marked_caveats(sweep, table, shown_rows(table), columns)
+    rows, columns = shown_rows(table), [column.marks for column in _number_columns(table)]
+    marked = [*marked_caveats(sweep, table, rows, columns), *missing_caveats(table, rows)]
     return [*sweep_caveats(sweep, table), *marked, *queueing_caveats(table)]
+
+
+def _footnotes(caveats: Sequence[Caveat]) -> list[str]:
+    return [f"{note.mark} {note.labels}".strip() for note in footnotes(caveats)]
+
+
+def _comments(texts: Iterable[str]) -> str:
+    return "".join(f"% {' '.join(text.split())}\n" for text in texts if text)
 
 
 def shown_rows(table: ComparisonTable) -> Sequence[Row]:
@@ -113,11 +148,11 @@ def shown_rows(table: ComparisonTable) -> Sequence[Row]:
     return table.folded if has_rates(table.points) else table.unfolded
 
 
-def result_table(table: ComparisonTable, percentile: str = "") -> pd.DataFrame:
+def result_table(table: ComparisonTable) -> pd.DataFrame:
     """Return the `shown_rows` of a comparison table: their settings, measures and ratios.
 
     Column titles contain their units. If rows have two loads, each title is a pair that begins with
-    the heading of its group. `percentile`, such as "p95", defaults to the suite's.
+    the heading of its group.
     """
     rows, question = shown_rows(table), table.question
     names = Names(table)
@@ -131,7 +166,7 @@ def result_table(table: ComparisonTable, percentile: str = "") -> pd.DataFrame:
     for key in dict.fromkeys([*varied, *question.contender.companions, *chosen]):
         title, values = _setting_column(key, [cell(row.highest, key) for row in rows], table)
         columns["", title] = values
-    for group, title, marks in _number_columns(table, percentile):
+    for group, title, marks in _number_columns(table):
         name, _, unit = title.partition(" (")
         cells = [Marked.of(marks, row) for row in rows]
         # Smaller throughputs keep their unit, because 392 requests/s would read 0.392.
@@ -150,10 +185,10 @@ class _NumberColumn(NamedTuple):
     marks: ColumnMarks
 
 
-def _number_columns(table: ComparisonTable, percentile: str) -> list[_NumberColumn]:
+def _number_columns(table: ComparisonTable) -> list[_NumberColumn]:
     """Return the columns of measures and then of ratios, in two groups if rows have two loads."""
     rows, main = shown_rows(table), table.question.measure
-    marking, titles = Marking(table, rows), _measure_titles(table, percentile)
+    marking, titles = Marking(table, rows), _measure_titles(table)
     groups = group_headings(rows) if has_rates(table.points) else ("", "")
     columns = [
         _NumberColumn(groups[table.needs_equal_load(measure)], title, marking.of_measure(measure))
@@ -181,7 +216,7 @@ def _setting_column(
     return heading, [texts[value] for value in values]
 
 
-def _measure_titles(table: ComparisonTable, percentile: str) -> dict[str, str]:
+def _measure_titles(table: ComparisonTable) -> dict[str, str]:
     """Return the title of each measure that a paper shows, by the name of its column."""
     runs, main = table.points, table.question.measure
     hidden = set(_LEFT_OUT)
@@ -189,7 +224,7 @@ def _measure_titles(table: ComparisonTable, percentile: str) -> dict[str, str]:
     if has_own_latencies(runs):
         hidden.add("latency_ms_p50")
     titles = {}
-    tail = PERCENTILE_COLUMNS.get(percentile) or PERCENTILE_COLUMNS[named_by_suite(runs).percentile]
+    tail = PERCENTILE_COLUMNS[named_by_suite(runs).percentile]
     for measure in in_tables(runs, tail):
         if measure.column not in hidden:
             prefix = "Latency " if measure.column.startswith("latency") else ""
@@ -212,7 +247,10 @@ def to_latex(table: pd.DataFrame, notes: Sequence[str] = ()) -> str:
 
     Cells are texts, numbers or `Estimate`s. Missing values are empty. `notes` go below the table.
     """
-    columns = [_format_column(title, values) for title, values in table.items()]
+    return _latex_table([_format_column(title, values) for title, values in table.items()], notes)
+
+
+def _latex_table(columns: Sequence["_Column"], notes: Sequence[str]) -> str:
     layout = "".join(map(_latex_layout, columns))
     names, units = zip(*map(_split_title, columns), strict=True)
     rows = zip(*(_latex_cells(column) for column in columns), strict=True)
@@ -228,7 +266,7 @@ def to_latex(table: pd.DataFrame, notes: Sequence[str] = ()) -> str:
             r"\midrule",
             *map(_latex_row, rows),
             r"\bottomrule",
-            *(rf"\multicolumn{{{span}}}{{l}}{{\footnotesize {latex_text(n)}}} \\" for n in notes),
+            *(_latex_note(span, note) for note in notes),
             r"\end{tabular}",
             "",
         ]
@@ -254,6 +292,8 @@ class _Column(NamedTuple):
     """What follows each number: its other marks, and its interval in parentheses."""
     is_number: bool
     group: str
+    is_wrapped: bool = False
+    """Whether its texts may be phrases, of which LaTeX breaks the long ones."""
 
 
 def _format_column(title: object, values: "pd.Series[Any]") -> _Column:
@@ -265,6 +305,37 @@ def _format_column(title: object, values: "pd.Series[Any]") -> _Column:
     remarks = [_remarks(cell) if isinstance(cell, Marked) else "" for cell in cells]
     group, name = title if isinstance(title, tuple) else ("", title)
     return _Column(str(name), texts, remarks, is_number, group)
+
+
+def _shown_columns(texts: TextTable) -> Iterator[_Column]:
+    """Yield the columns of a page's table. Its small type follows in parentheses."""
+    for index, column in enumerate(texts.columns):
+        cells = [row.cells[index] for row in texts.rows]
+        title = _with_aside(column.heading.text, column.heading.note)
+        if column.marks is None:
+            words = [_with_aside(each.text, each.note, each.remark) for each in cells]
+            empty = [""] * len(cells)
+            yield _Column(title, words, empty, is_number=False, group=column.group, is_wrapped=True)
+            continue
+        numbers, rests = zip(*(_split_number(each.text) for each in cells), strict=True)
+        notes = (re.sub(r"(?<=\d),(?=\d)", "", each.note) for each in cells)  # As in numbers.
+        remarks = list(map(_with_aside, rests, notes))
+        yield _Column(title, numbers, remarks, is_number=True, group=column.group)
+
+
+def _with_aside(text: str, *asides: str) -> str:
+    aside = "; ".join(filter(None, asides)).replace(" (", ", ").replace(")", "")
+    if aside and text.endswith(")"):
+        return f"{text[:-1]}, {aside})"
+    return f"{text} ({aside})".strip() if aside else text
+
+
+def _split_number(text: str) -> tuple[str, str]:
+    """Split a shown cell into the number with its first sign, and all else, such as a word."""
+    if not (match := _SHOWN_NUMBER.fullmatch(text)):
+        return "", text
+    signs = "".join(match["signs"].split())
+    return signs[:1] + match["digits"].replace(",", ""), match["rest"] + signs[1:]
 
 
 def _as_marked(value: object) -> object:
@@ -354,10 +425,12 @@ def _latex_groups(columns: Sequence[_Column]) -> list[str]:
 
 
 def _split_title(column: _Column) -> tuple[str, str]:
-    """Split the title of a column of numbers into name and unit, for a header of two rows."""
+    """Split the title of a column of numbers into two header rows: its name, and its unit."""
     name, _, unit = column.title.partition(" (")
     if column.is_number and unit:
         return name, f"({unit}"  # `unit` still has its closing parenthesis.
+    if column.is_number and column.title.startswith("vs. "):
+        return "vs.", column.title.removeprefix("vs. ")
     return column.title, ""
 
 
@@ -371,12 +444,31 @@ def _latex_head(column: _Column, text: str) -> str:
 def _latex_cells(column: _Column) -> Iterable[str]:
     """Return the cells of a column. With remarks, each text spans two columns of the table."""
     if not column.is_number:
-        return map(latex_text, column.cells)
+        return map(_latex_phrase if column.is_wrapped else latex_text, column.cells)
     cells = [cell.translate(_IN_SIUNITX) for cell in column.cells]
     if not any(column.remarks):
         return cells
-    interval_texts = [remark.translate(_IN_REMARKS) for remark in column.remarks]
+    interval_texts = map(_latex_remark, column.remarks)
     return map(" & ".join, zip(cells, interval_texts, strict=True))
+
+
+def _latex_remark(text: str) -> str:
+    special = "".join(map(chr, _IN_REMARKS))
+    parts = re.split(f"( ?[{special}] ?)", text)  # `latex_text` would trim the spaces.
+    return "".join(
+        part.translate(_IN_REMARKS) if index % 2 else latex_text(part)
+        for index, part in enumerate(parts)
+    )
+
+
+def _latex_phrase(text: str) -> str:
+    if len(text) <= _PHRASE_LENGTH_MAX:
+        return _latex_remark(text)
+    return rf"\parbox[t]{{8.5em}}{{\raggedright {_latex_remark(text)}\strut}}"
+
+
+def _latex_note(span: int, note: str) -> str:
+    return rf"\multicolumn{{{span}}}{{l}}{{\footnotesize {_latex_remark(note)}}} \\"
 
 
 def _latex_row(cells: Iterable[str]) -> str:

@@ -29,7 +29,7 @@ from dashboards.figures.drawing.horizontal_bars import (
 from dashboards.figures.drawing.layout import AUTOMATIC, Layout, Panel, View, place_settings
 from dashboards.figures.serving_hosts import Split, host_groups, needed_split
 from dashboards.figures.style import theme
-from experiments.analysis import LOADS, is_at_reference_rate, nearest_runs, usual_load
+from experiments.analysis import LOADS, StoredTable, is_at_reference_rate, nearest_runs, usual_load
 from experiments.errors import InputError
 from experiments.schema import (
     ALL,
@@ -104,7 +104,7 @@ def traced_runs(runs: pd.DataFrame) -> pd.DataFrame:
 )
 def latency_breakdown(
     runs: pd.DataFrame,
-    phases: pd.DataFrame,
+    phases: pd.DataFrame | StoredTable,
     view: View = AUTOMATIC,
     requests: str = ALL,
     *,
@@ -116,11 +116,12 @@ def latency_breakdown(
     """
     if requests not in REQUESTS:
         raise InputError(f"requests {requests!r}: {one_of(requests, REQUESTS)}")
-    runs = runs[runs["run_id"].isin(phases["run_id"])]
+    if isinstance(phases, pd.DataFrame):
+        runs = runs[runs["run_id"].isin(phases["run_id"])]
     if runs.empty:
         raise InputError("figure 'latency_breakdown': these runs have no breakdown")
     layout = with_loads_in_labels(_place(runs, view))
-    phases = phases[phases["run_id"].isin(layout.points["run_id"])]
+    phases = StoredTable.of(phases).rows(layout.points)
     splits = _splits(layout, phases[phases["subset"] == ALL], by_host=by_host)
     bars = [
         [bar for each in panel.curves for bar in _bars(each, phases, requests, splits[each.name])]
@@ -140,9 +141,7 @@ def latency_breakdown(
         uniformtext={"mode": "hide", "minsize": 10},
     )
     # Hiding a phase would leave the totals wrong.
-    figure.update_layout(
-        legend={"traceorder": "normal", "itemclick": False, "itemdoubleclick": False}
-    )
+    figure.layout.legend = {"traceorder": "normal", "itemclick": False, "itemdoubleclick": False}
     return with_drawn_runs(figure, layout)
 
 

@@ -37,15 +37,15 @@ from dashboards.figures.time_series.partitions import costs_of_broken_links
 from dashboards.figures.time_series.run import run_over_time
 from dashboards.figures.time_series.side_by_side import faults_over_time
 from dashboards.figures.transport_cost import cost_per_curve, transport_costs
-from experiments.analysis import WARNINGS, Sweep, accepted_p99_ms, aggregate_repeats, read_regions
+from experiments.analysis import WARNINGS, Sweep, read_regions
 from experiments.errors import InputError
 from experiments.schema import has_rates, is_valid
 from experiments.storage import measurements_of
 from experiments.suite import FIGURES as OF_REPRODUCTION
 from experiments.text import setting_phrase
 
-Read = Callable[[Path, pd.DataFrame], Sequence[Any]]
-"""Reads the arguments of a figure from a result folder, for some of its runs."""
+Read = Callable[[Sweep], Sequence[Any]]
+"""Returns the arguments of a figure, from a sweep that has a folder."""
 
 _PANELS = ("rows", "columns")
 _BARS = ("x", *_PANELS, "log_y")
@@ -54,8 +54,8 @@ _LATENCY_LINES = (*_LINES, "percentile")
 """The fields of a `View` that each kind of figure follows."""
 
 
-def _read_points(_: Path, runs: pd.DataFrame) -> Sequence[Any]:
-    return [aggregate_repeats(runs)]
+def _read_points(sweep: Sweep) -> Sequence[Any]:
+    return [sweep.all_points]
 
 
 def _all_runs(runs: pd.DataFrame) -> pd.DataFrame:
@@ -80,8 +80,8 @@ class CatalogueFigure(NamedTuple):
     """A weaker test than `applies_to`, for the points that a filter leaves."""
     follows: Sequence[str] = _LINES
     """The fields of a view that change the figure, beside `where`, if it `takes_view`."""
-    of_sweep: Callable[[Sweep], Sequence[Any]] | None = None
-    """Like `read`, but from a `Sweep` that the caller already has."""
+    follows_table: bool = False
+    """Whether it always shows only what counts in the comparison table."""
 
     def applies_to(self, points: pd.DataFrame) -> bool:
         """Return whether the figure applies to a table of points, which must not be empty."""
@@ -113,14 +113,16 @@ class CatalogueFigure(NamedTuple):
 
         So a marker carries its index in the sweep's points, or its run id. Raises as `draw` does.
         """
-        assert sweep.folder is not None
-        if self.of_sweep:
-            tables = self.of_sweep(sweep)
+        if self.follows_table:
+            tables = self.read(sweep)
         elif self.takes_points and sweep.p99_ms_max == math.inf:  # A bound drops points.
             tables = [sweep.points.drop(columns=WARNINGS)]
         else:
-            runs = sweep.runs.set_axis(sweep.runs["run_id"].tolist())
-            return self.draw(sweep.folder, runs, view, **options)
+            runs = sweep.figure_runs
+            if sweep.runs is not sweep.all_runs:
+                runs = runs[runs["run_id"].isin(sweep.runs["run_id"])]
+            by_id = sweep.narrowed(runs.set_axis(runs["run_id"].tolist()))
+            return self.draw_all(by_id, view, **options)
         if self.takes_view:
             options["view"] = view
         return self.plot(*tables, **options)
@@ -128,12 +130,16 @@ class CatalogueFigure(NamedTuple):
     def draw(
         self, folder: Path, runs: pd.DataFrame, view: View = AUTOMATIC, **options: object
     ) -> go.Figure:
-        """Draw the figure from some runs of a folder.
+        """Draw the figure from some runs of a folder. Raises as `draw_all` does."""
+        return self.draw_all(Sweep(runs, folder), view, **options)
+
+    def draw_all(self, sweep: Sweep, view: View = AUTOMATIC, **options: object) -> go.Figure:
+        """Draw the figure from all runs of a sweep, unless it `follows_table`.
 
         Raises ResultsError for unreadable tables, and InputError if the view does not fit.
         """
         if "p99_ms_max" in self.options:  # By default, use the latency bound of these results.
-            options.setdefault("p99_ms_max", accepted_p99_ms(folder, runs))
+            options.setdefault("p99_ms_max", sweep.p99_ms_max)
         name = self.plot.__name__
         for key in _LATENCY_LINES:
             if key not in self.choices and getattr(view, key) != getattr(AUTOMATIC, key):
@@ -141,18 +147,20 @@ class CatalogueFigure(NamedTuple):
                 raise InputError(f"figure {name!r}: {key} is not supported; {advice}")
         if self.takes_view:
             options["view"] = view
-        if not view.where or (self.takes_view and (self.takes_points or self.of_sweep)):
-            return self.plot(*self.read(folder, runs), **options)
+        if not view.where or (self.takes_view and (self.takes_points or self.follows_table)):
+            return self.plot(*self.read(sweep), **options)
+        runs = sweep.figure_runs
         shown = runs[view.is_shown(runs)]
         if not is_valid(shown).any():
             raise InputError(f"figure {name!r}: the where filter matches no valid run")
         applies_to = self.applies_to_filtered or self.applies_to
-        if not applies_to(aggregate_repeats(shown)) and applies_to(aggregate_repeats(runs)):
+        narrowed = sweep.narrowed(shown)
+        if not applies_to(narrowed.all_points) and applies_to(sweep.all_points):
             advice = "widen the filter, or choose another figure"
             raise InputError(
                 f"figure {name!r}: the where filter matches no run that it can show; {advice}"
             )
-        figure = self.plot(*self.read(folder, shown), **options)
+        figure = self.plot(*self.read(narrowed), **options)
         return _with_filter(figure, view, runs, shown)
 
 
@@ -207,24 +215,38 @@ def _reproduction_entry(
 def _reader_of_runs(select: Callable[[pd.DataFrame], pd.DataFrame], *names: str) -> Read:
     """Return a reader of the valid runs that `select` chooses, and of their tables `names`."""
 
-    def read(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
-        chosen = select(runs[is_valid(runs)])
-        return [chosen, *_read_tables(folder, chosen, names)]
+    def read(sweep: Sweep) -> Sequence[Any]:
+        chosen = select(_valid_runs(sweep))
+        return [chosen, *_read_tables(sweep, chosen, names)]
 
     return read
+
+
+def _lazy_reader(select: Callable[[pd.DataFrame], pd.DataFrame], name: str) -> Read:
+    """Like `_reader_of_runs`, for a figure that reads the table only for the runs that it shows."""
+    return lambda sweep: [select(_valid_runs(sweep)), sweep.stored(name)]
+
+
+def _valid_runs(sweep: Sweep) -> pd.DataFrame:
+    return sweep.figure_runs[is_valid(sweep.figure_runs)]
 
 
 def _reader_of_first_run(*names: str) -> Read:
     """Return a reader of the row of the first run, and of its tables `names`."""
 
-    def read(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
-        return [runs.iloc[0], *_read_tables(folder, runs.head(1), names)]
+    def read(sweep: Sweep) -> Sequence[Any]:
+        return [sweep.all_runs.iloc[0], *_read_tables(sweep, sweep.all_runs.head(1), names)]
 
     return read
 
 
-def _read_tables(folder: Path, runs: pd.DataFrame, names: Sequence[str]) -> list[pd.DataFrame]:
-    return [measurements_of(name, folder, runs) for name in names]
+def _read_tables(sweep: Sweep, runs: pd.DataFrame, names: Sequence[str]) -> list[pd.DataFrame]:
+    return [measurements_of(name, _folder_of(sweep), runs) for name in names]
+
+
+def _folder_of(sweep: Sweep) -> Path:
+    assert sweep.folder is not None
+    return sweep.folder
 
 
 def _with_faults(runs: pd.DataFrame) -> pd.DataFrame:
@@ -241,9 +263,9 @@ def _worst_runs(runs: pd.DataFrame) -> pd.DataFrame:
     return runs[runs["run_id"].isin(worst_ids)]
 
 
-def _read_trials(_: Path, runs: pd.DataFrame) -> Sequence[Any]:
+def _read_trials(sweep: Sweep) -> Sequence[Any]:
     """Return the runs with faults, including those that failed."""
-    return [_with_faults(runs)]
+    return [_with_faults(sweep.figure_runs)]
 
 
 def _of_throughput(sweep: Sweep) -> Sequence[Any]:
@@ -258,35 +280,35 @@ def _of_host_load(sweep: Sweep) -> Sequence[Any]:
     return [load, compared_settings(comparison, sweep.points)]
 
 
-def _sweep_figure(
-    plot: theme.FigureType[...], of_sweep: Callable[[Sweep], Sequence[Any]], **further: Any
-) -> CatalogueFigure:
+def _sweep_figure(plot: theme.FigureType[...], of_sweep: Read, **further: Any) -> CatalogueFigure:
     """Return the entry of a figure that shows only what counts in the comparison table."""
 
-    def read(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
-        sweep = Sweep(runs, folder)
+    def read(sweep: Sweep) -> Sequence[Any]:
         if sweep.points.empty:
             raise InputError(f"figure {plot.__name__!r}: no point meets the latency target")
         return of_sweep(sweep)
 
-    return CatalogueFigure(plot, read, of_sweep=of_sweep, **further)
+    return CatalogueFigure(plot, read, follows_table=True, **further)
 
 
-def _headline_entry(
-    plot: theme.FigureType[...], of_sweep: Callable[[Sweep], Sequence[Any]], *options: str
-) -> CatalogueFigure:
+def _headline_entry(plot: theme.FigureType[...], of_sweep: Read, *options: str) -> CatalogueFigure:
     """Return the entry of a first-screen figure. At least its hover labels show a percentile."""
     return _sweep_figure(plot, of_sweep, options=("subject", *options), follows=_LATENCY_LINES)
 
 
-def _read_by_region(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
+def _read_by_region(sweep: Sweep) -> Sequence[Any]:
     """Read the latency by region, which is the only argument of the figures of regions."""
-    return [read_regions(folder, at_lowest_load(runs) if has_rates(runs) else runs)]
+    runs = sweep.figure_runs
+    return [read_regions(_folder_of(sweep), at_lowest_load(runs) if has_rates(runs) else runs)]
 
 
-def _read_transport_costs(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
-    valid = runs[is_valid(runs)]
-    return [cost_per_curve(valid, measurements_of("counters", folder, valid))]
+def _read_transport_costs(sweep: Sweep) -> Sequence[Any]:
+    valid = _valid_runs(sweep)
+    return [cost_per_curve(valid, *_read_tables(sweep, valid, ["counters"]))]
+
+
+def _read_placement(sweep: Sweep) -> Sequence[Any]:
+    return read_shown_run(_folder_of(sweep), sweep.all_runs)
 
 
 # --- The figures --------------------------------------------------------------------------------
@@ -357,30 +379,33 @@ _ENTRIES = (
     CatalogueFigure(throughput.throughput_by_replicas),
     CatalogueFigure(throughput.throughput_by_request_size),
     CatalogueFigure(
-        tuning.best_settings, options=("p99_ms_max",), follows=(*_PANELS, "log_x", "log_y")
+        tuning.best_settings,
+        options=("p99_ms_max",),
+        also_applies_to=tuning.has_many_points,
+        follows=(*_PANELS, "log_x", "log_y"),
     ),
     CatalogueFigure(
         latency_breakdown,
-        read=_reader_of_runs(traced_runs, "phases"),
+        read=_lazy_reader(traced_runs, "phases"),
         shown=traced_runs,
         options=("requests", "by_host"),
         follows=_PANELS,
     ),
     CatalogueFigure(
         usage_of_hosts,
-        read=_reader_of_runs(_all_runs, "counters"),
+        read=_lazy_reader(_all_runs, "counters"),
         options=("scale",),
         follows=_PANELS,
     ),
     CatalogueFigure(
         service_by_host,
-        read=_reader_of_runs(_all_runs, "counters"),
+        read=_lazy_reader(_all_runs, "counters"),
         follows=_PANELS,
     ),
     CatalogueFigure(
         latency_cdf, read=_reader_of_runs(_all_runs, "timeline", "latency"), follows=_PANELS
     ),
-    CatalogueFigure(placement, read=read_shown_run, shown=shown_run),
+    CatalogueFigure(placement, read=_read_placement, shown=shown_run),
     # These apply to no points by default. A page or a user asks for them by name.
     CatalogueFigure(custom, options=("x", "y", "percentile", "facet"), follows=_LATENCY_LINES),
     CatalogueFigure(

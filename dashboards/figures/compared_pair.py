@@ -41,6 +41,7 @@ def largest_speedup(table: ComparisonTable) -> ProtocolPair | None:
         if row.highest[THROUGHPUT] > 0:
             by_settings[tuple(row.settings.values())].append(row)
     groups = [sorted(rows, key=_throughput_rps) for rows in by_settings.values() if len(rows) > 1]
+    groups = [rows for rows in groups if _has_ratio(rows)]
     if not groups:
         return None
     rows = max(groups, key=_speedup)
@@ -51,6 +52,11 @@ def largest_speedup(table: ComparisonTable) -> ProtocolPair | None:
 
 def _throughput_rps(row: Row) -> float:
     return row.highest[THROUGHPUT]
+
+
+def _has_ratio(slowest_first: Sequence[Row]) -> bool:
+    ratio = slowest_first[-1].ratio(slowest_first[0], THROUGHPUT)
+    return ratio is not None and ratio.has_number
 
 
 def _speedup(slowest_first: Sequence[Row]) -> tuple[bool, float]:

@@ -24,6 +24,7 @@ from experiments.analysis import (
     LOADS,
     PROTOCOL,
     REGION,
+    Cell,
     OperatingPoint,
     Question,
     as_read,
@@ -97,19 +98,28 @@ def throughput(
     caption="Latency vs. the swept setting.",
 )
 def latency(points: pd.DataFrame, view: View = AUTOMATIC, subject: str = "") -> go.Figure:
-    """Plot the median latency and a further percentile, for each region if the points have one."""
-    percentile = view.percentile or named_by_suite(points).percentile
+    """Plot the median latency and a further percentile, for each region if the points have one.
+
+    A percentile that the view or the suite's `measure` has chosen is drawn with its interval.
+    """
     offered = PERCENTILE_COLUMNS if REGION in points else LATENCIES
+    question, named = Question.of(points, subject), named_by_suite(points)
+    of_suite = (name for name, column in offered.items() if column == named.measure != MEDIAN)
+    percentile = view.percentile or next(of_suite, named.percentile)
     if percentile not in offered:
         raise InputError(f"percentile {percentile!r}: {one_of(percentile, offered)}")
     further = {} if offered[percentile] == MEDIAN else {percentile: offered[percentile]}
-    question = Question.of(points, subject)
+    is_chosen = bool(view.percentile) or offered[percentile] == question.measure
+    if is_chosen:
+        points = _with_shown_interval(points, offered[percentile])
     layout = _place_at_equal_load(with_roles(points, question), question, view)
     x = ThroughputAxis(layout) if is_against_throughput(layout) else None
     title = _with_load(latency.title, layout)
     if x and p99_limit_ms(points) and offered[percentile] == P99:  # The limit is about the p99.
         return measure_panels(title, layout, question.subject, P99, {"median": MEDIAN}, against=x)
-    return measure_panels(title, layout, question.subject, MEDIAN, further, against=x)
+    return measure_panels(
+        title, layout, question.subject, MEDIAN, further, against=x, has_intervals=is_chosen
+    )
 
 
 @theme.plot(
@@ -124,7 +134,8 @@ def latency_at_rate(
     if measure not in LATENCY_MEASURES:
         raise InputError(f"measure {measure!r}: {one_of(measure, LATENCY_MEASURES)}")
     question = Question.of(points, subject)
-    layout = _place_references(with_roles(points, question), question, view)
+    points = with_roles(_with_shown_interval(points, measure), question)
+    layout = _place_references(points, question, view)
     return _draw(_with_load(measure_heading(measure), layout), layout, question, measure)
 
 
@@ -167,6 +178,13 @@ def request_cost(
     else:
         layout = place(points, question, view)
     return _draw(title, layout, question, measure)
+
+
+def _with_shown_interval(points: pd.DataFrame, measure: str) -> pd.DataFrame:
+    """Return points in which a measure has the interval of the table, also for a single run."""
+    shown = [Cell.of(point, measure).shown for point in points_in(points)]
+    lows, highs = [each.low for each in shown], [each.high for each in shown]
+    return points.assign(**{f"{measure}_low": lows, f"{measure}_high": highs})
 
 
 def _with_load(title: str, layout: Layout) -> str:

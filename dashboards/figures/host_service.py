@@ -16,15 +16,17 @@ from dashboards.figures.drawing.highest_load import (
     place_at_highest_load,
     with_drawn_runs,
 )
+from dashboards.figures.drawing.horizontal_bars import end_labels
 from dashboards.figures.drawing.layout import AUTOMATIC, Panel, View
 from dashboards.figures.style import theme
-from experiments.analysis import measured_window, medians
+from experiments.analysis import StoredTable, measured_window, medians
 from experiments.analysis import service_by_host as service_of_run
 from experiments.errors import InputError
-from experiments.schema import points_in, runs_in
+from experiments.schema import DOWNTIME, points_in, runs_in
 from experiments.text import measure_text
 
-PANELS = {"throughput_rps": "Throughput (requests/s)", "latency_ms_mean": "Mean latency (ms)"}
+_LATENCY = "latency_ms_mean"
+PANELS = {"throughput_rps": "Throughput (requests/s)", _LATENCY: "Mean latency (ms)"}
 
 
 def has_unequal_hosts(points: pd.DataFrame) -> bool:
@@ -39,11 +41,11 @@ def has_unequal_hosts(points: pd.DataFrame) -> bool:
     applies_to=has_unequal_hosts,
 )
 def service_by_host(
-    runs: pd.DataFrame, counters: pd.DataFrame, view: View = AUTOMATIC
+    runs: pd.DataFrame, counters: pd.DataFrame | StoredTable, view: View = AUTOMATIC
 ) -> go.Figure:
     """Plot each serving host's throughput and latency at the highest client count."""
     layout = place_at_highest_load(runs, view, ["clients"])
-    served = served_by_run(runs[runs["run_id"].isin(layout.points["run_id"])], counters)
+    served = StoredTable.of(counters).analysed(served_by_run, layout.points)
     if served.empty:
         raise InputError("figure 'service_by_host': these runs have no per-host client metrics")
     subplots = [
@@ -67,7 +69,11 @@ def served_by_run(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
     tables = []
     for run in runs_in(runs):
         samples = counters[counters["run_id"] == run["run_id"]]
-        tables.append(service_of_run(samples, *measured_window(run)).assign(run_id=run["run_id"]))
+        served = service_of_run(samples, *measured_window(run))
+        if run["faults"]:
+            # Little's law overshoots for a host whose clients gave up and were answered by another.
+            served[_LATENCY] = served[_LATENCY].mask(served[_LATENCY] > 1e3 * run[DOWNTIME])
+        tables.append(served.assign(run_id=run["run_id"]))
     return pd.concat(tables, ignore_index=True)
 
 
@@ -86,7 +92,7 @@ def _bars_of(curves: Sequence[Curve], served: pd.DataFrame) -> pd.DataFrame:
 
 def _subplots(panel: Panel, bars: pd.DataFrame) -> Iterator[Subplot]:
     for index, (measure, title) in enumerate(PANELS.items()):
-        highest = float(bars[f"{measure}_high"].max()) if len(bars) else 1.0
+        highest = float(bars[f"{measure}_high"].max()) if bars[measure].notna().any() else 1.0
         x = theme.linear_axis(title, theme.PLAIN_TICKS) | {"range": [0, ROOM_FOR_LABELS * highest]}
         y = theme.categories(bars["group"]) | {"range": [len(bars) - 0.5, -0.5]}
         column, name = len(PANELS) * panel.column + index, f"{panel.row} {panel.column}"
@@ -103,3 +109,6 @@ def _traces(bars: pd.DataFrame, measure: str) -> Iterator[Json]:
         marker = {"color": theme.colour(str(protocol))}
         name = theme.label(str(protocol))
         yield trace.update(width=0.8, name=name, showlegend=False, marker=marker).to_plotly_json()
+    if len(missing := bars[bars[measure].isna()]):
+        reasons = ("too few replies" if rps else "no replies" for rps in missing["throughput_rps"])
+        yield end_labels(missing["group"], [0.0] * len(missing), reasons)

@@ -7,8 +7,10 @@ More hosts become dots in one row per point, so the figure does not grow with th
 """
 
 from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
 from typing import NamedTuple
 
+import numpy as np
 import pandas as pd
 import plotly.graph_objects as go
 
@@ -35,6 +37,7 @@ from dashboards.figures.style import theme
 from experiments.analysis import (
     CLIENTS,
     CoreKind,
+    StoredTable,
     actor_usage_by_run,
     capacities_by_host,
     cores_by_kind,
@@ -59,6 +62,16 @@ class _Resource(NamedTuple):
     cost_per_s: float
     """What one rate unit amounts to in a second: a core supplies a million µs."""
 
+
+class _Usage(NamedTuple):
+    curve: Curve
+    hosts: pd.DataFrame
+    """The medians, indexed by the point's first run. `group` names a host, and `leads` marks it."""
+
+
+_WITH_CLIENTS = "with_clients"
+_CAPACITY = "_capacity"
+"""The suffix of the column with a host's capacity of a resource."""
 
 _RESOURCES = {
     "cpu_cores": _Resource("CPU", "cores", "µs/request", 1e6),
@@ -88,7 +101,10 @@ _ROOM_FOR_RANGES = 1.1
     applies_to=has_points,
 )
 def usage_of_hosts(
-    runs: pd.DataFrame, counters: pd.DataFrame, view: View = AUTOMATIC, scale: str = UTILIZATION
+    runs: pd.DataFrame,
+    counters: pd.DataFrame | StoredTable,
+    view: View = AUTOMATIC,
+    scale: str = UTILIZATION,
 ) -> go.Figure:
     """Plot each host at the highest load, or in the run nearest to a chosen operating point.
 
@@ -101,18 +117,25 @@ def usage_of_hosts(
     else:
         layout = place_at_own_rates(nearest, view)
     runs = runs[runs["run_id"].isin(layout.points["run_id"])]
-    counters = counters[counters["run_id"].isin(runs["run_id"])]
-    used = _usage_by_role(runs, counters, scale)
+    used = StoredTable.of(counters).analysed(_usage_by_role, runs)
+    # Clients load a link that they share, but are no part of a request's cost.
+    used = used[used[_WITH_CLIENTS] == (scale != PER_REQUEST)]
+    used = used.sort_values("role", key=lambda roles: roles != "replica", kind="stable")
     resources = [key for key in _RESOURCES if used[key].notna().any()] or list(_RESOURCES)
     units = {key: _unit(runs, key, scale) for key in resources}
     if scale == PER_REQUEST:
         used = _per_request(used, runs)
     else:
-        used = _in_percent(used, runs, counters, [key for key in units if units[key] == _PERCENT])
+        used = _in_percent(used, runs, [key for key in units if units[key] == _PERCENT])
     hosts = sum(each.records[0]["replicas"] for panel in layout.panels for each in panel.curves)
     has_dots = hosts > _BARS_MAX
     draw_panel = _dot_panels if has_dots else _bar_panels
-    subplots = [subplot for panel in layout.panels for subplot in draw_panel(panel, used, units)]
+    by_panel = _usage_by_curve(layout.panels, used, [] if has_dots else ["role"])
+    subplots = [
+        subplot
+        for panel, usages in zip(layout.panels, by_panel, strict=True)
+        for subplot in draw_panel(panel, usages, units)
+    ]
     for unit in set(units.values()):
         share_length_axis([each for each in subplots if unit in each.x["title"]["text"]])
     figure = draw_grid(
@@ -131,14 +154,24 @@ def usage_of_hosts(
 # --- Numbers ------------------------------------------------------------------------------------
 
 
-def _usage_by_role(
-    runs: pd.DataFrame, counters: pd.DataFrame, scale: str = UTILIZATION
-) -> pd.DataFrame:
-    """Return the usage per run, host and role. `lead_share` describes the host, not the role."""
-    # Clients load a link that they share, but are no part of a request's cost.
-    used = actor_usage_by_run(runs, counters, with_clients=scale != PER_REQUEST)
-    used = used.sort_values("role", key=lambda roles: roles != "replica", kind="stable")
-    return used.merge(lead_shares_by_run(runs, counters), on=["run_id", "host"])
+def _usage_by_role(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
+    """Return the usage per run, host and role, once with and once without the clients' traffic.
+
+    `lead_share` and each resource's `_CAPACITY` describe the host, not the role.
+    """
+    counters = counters.filter(regex=r"^[^.]+$")  # Most columns count one kind of message.
+    shared = actor_usage_by_run(runs, counters, with_clients=True)
+    has_clients = CLIENTS in shared["role"].tolist()
+    own = actor_usage_by_run(runs, counters, with_clients=False) if has_clients else shared
+    used = pd.concat([shared.assign(**{_WITH_CLIENTS: True}), own.assign(**{_WITH_CLIENTS: False})])
+    host = ["run_id", "host"]
+    used = used.merge(lead_shares_by_run(runs, counters), on=host)
+    by_run = {
+        run["run_id"]: capacities_by_host(run, counters[counters["run_id"] == run["run_id"]])
+        for run in runs_in(runs)
+        if limits_of(run)
+    }
+    return used.join(pd.concat(by_run).add_suffix(_CAPACITY), on=host) if by_run else used
 
 
 def _unit(runs: pd.DataFrame, resource: str, scale: str) -> str:
@@ -163,40 +196,50 @@ def _per_request(used: pd.DataFrame, runs: pd.DataFrame) -> pd.DataFrame:
     return used.assign(**costs)
 
 
-def _in_percent(
-    used: pd.DataFrame, runs: pd.DataFrame, counters: pd.DataFrame, resources: Sequence[str]
-) -> pd.DataFrame:
+def _in_percent(used: pd.DataFrame, runs: pd.DataFrame, resources: Sequence[str]) -> pd.DataFrame:
     """Return the usage with `resources` relative to each host's own capacity."""
     if not resources:
         return used
-    by_run = {
-        run["run_id"]: capacities_by_host(run, counters[counters["run_id"] == run["run_id"]])
-        for run in runs_in(runs)
-    }
-    host = ["run_id", "host"]
-    capacities = used[host].join(pd.concat(by_run), on=host)
     # Modelled usage includes work that has only begun, so it can slightly exceed the capacity.
-    totals = used.groupby(host)[list(resources)].transform("sum")
+    totals = used.groupby(["run_id", "host"])[list(resources)].transform("sum")
     real_ids = [run["run_id"] for run in runs_in(runs) if has_own_resources(run)]
     totals[used["run_id"].isin(real_ids)] = 0.0  # A real excess is an error, and must show.
-    shares = {key: 100 * used[key] / capacities[key].clip(lower=totals[key]) for key in resources}
-    return used.assign(**shares)
+    capacities = {key: used[key + _CAPACITY].clip(lower=totals[key]) for key in resources}
+    return used.assign(**{key: 100 * used[key] / capacities[key] for key in resources})
 
 
-def _usage_of(curve: Curve, used: pd.DataFrame, parts: Sequence[str] = ()) -> pd.DataFrame:
-    """Return a point's `medians` per host and `parts`, indexed by its first run.
+def _usage_by_curve(
+    panels: Sequence[Panel], used: pd.DataFrame, parts: Sequence[str]
+) -> list[list[_Usage]]:
+    """Return for each panel the usage of its measured points, as `medians` per host and `parts`."""
+    measured_ids = set(used["run_id"])
+    curves = [
+        (position, curve)
+        for position, panel in enumerate(panels)
+        for curve in panel.curves
+        if not measured_ids.isdisjoint(curve.rows["run_id"])
+    ]
+    by_panel: list[list[_Usage]] = [[] for _ in panels]
+    if not curves:
+        return by_panel
+    numbers = {each: n for n, (_, curve) in enumerate(curves) for each in curve.rows["run_id"]}
+    rows = used.assign(curve=used["run_id"].map(numbers)).sort_values("host", kind="stable")
+    # The lead share is a median over repeats, like the usage.
+    rows["lead_share"] = rows.groupby(["curve", "host"])["lead_share"].transform("median")
+    keys = ["curve", "host", "lead_share", *parts]
+    by_run = rows.groupby([*keys, "run_id"], sort=False)[list(_RESOURCES)].sum(min_count=1)
+    hosts = medians(by_run.reset_index(), keys, _RESOURCES)
+    for number, (position, curve) in enumerate(curves):
+        own = hosts[hosts["curve"] == number]
+        names = list(map(partial(_host_name, curve), own["host"], own["lead_share"]))
+        own = own.assign(group=names, leads=own["lead_share"] > 0)
+        by_panel[position].append(_Usage(curve, own.set_axis(curve.rows.index[[0] * len(own)])))
+    return by_panel
 
-    `group` names the host, and `leads` says whether it has led.
-    """
-    rows = used[used["run_id"].isin(curve.rows["run_id"])].sort_values("host", kind="stable")
-    shares = rows.groupby("host")["lead_share"].transform("median")  # Over repeats, like the usage.
-    leads = shares > 0
-    names = f"{curve.name}: host " + rows["host"].astype(str)
-    names = names.mask(leads, "<b>" + names + shares.map(_leader_note) + "</b>")
-    keys = ["group", "leads", *parts]
-    by_run = rows.assign(group=names, leads=leads).groupby([*keys, "run_id"], sort=False)
-    hosts = medians(by_run[list(_RESOURCES)].sum(min_count=1).reset_index(), keys, _RESOURCES)
-    return hosts.assign(protocol=curve.protocol).set_axis(curve.rows.index[:1].repeat(len(hosts)))
+
+def _host_name(curve: Curve, host: int, lead_share: float) -> str:
+    name = f"{curve.name}: host {host}"
+    return f"<b>{name}{_leader_note(lead_share)}</b>" if lead_share > 0 else name
 
 
 def _leader_note(share: float) -> str:
@@ -206,10 +249,6 @@ def _leader_note(share: float) -> str:
 
 
 # --- Drawing ------------------------------------------------------------------------------------
-
-
-def _measured_curves(panel: Panel, used: pd.DataFrame) -> list[Curve]:
-    return [each for each in panel.curves if each.rows["run_id"].isin(used["run_id"]).any()]
 
 
 def _subplot(
@@ -246,10 +285,12 @@ def _hover(title: str, row: Point, units: Mapping[str, str]) -> str:
 # --- Dots ---------------------------------------------------------------------------------------
 
 
-def _dot_panels(panel: Panel, used: pd.DataFrame, units: Mapping[str, str]) -> Iterator[Subplot]:
-    curves = _measured_curves(panel, used)
+def _dot_panels(
+    panel: Panel, usages: Sequence[_Usage], units: Mapping[str, str]
+) -> Iterator[Subplot]:
+    curves = [each.curve for each in usages]
     # Leaders come last, so that the other hosts do not cover them.
-    tables = [_usage_of(each, used).sort_values("leads", kind="stable") for each in curves]
+    tables = [each.hosts.sort_values("leads", kind="stable") for each in usages]
     hovers = [[_hover(cell(row, "group"), row, units) for row in points_in(t)] for t in tables]
     y = name_axis(each.name for each in curves)
     for resource, unit in units.items():
@@ -279,34 +320,43 @@ def _dot_legend(used: pd.DataFrame) -> Iterator[go.Scatter]:
 # --- Bars ---------------------------------------------------------------------------------------
 
 
-def _bar_panels(panel: Panel, used: pd.DataFrame, units: Mapping[str, str]) -> Iterator[Subplot]:
-    tables = [_usage_of(each, used, ["role"]) for each in _measured_curves(panel, used)]
-    y = name_axis(name for bars in tables for name in bars["group"])
+def _bar_panels(
+    panel: Panel, usages: Sequence[_Usage], units: Mapping[str, str]
+) -> Iterator[Subplot]:
+    y = name_axis(name for each in usages for name in each.hosts["group"])
+    bars = [by_resource for each in usages for by_resource in _role_bars(each, units)]
     for resource, unit in units.items():
-        traces = [trace for bars in tables for trace in _role_bars(bars, resource, units)]
-        labels = [_totals(bars, resource, unit) for bars in tables]
-        yield _subplot(panel, resource, units, traces + labels, y)
+        labels = [_totals(each.hosts, resource, unit) for each in usages]
+        yield _subplot(panel, resource, units, [each[resource] for each in bars] + labels, y)
 
 
 def _totals(bars: pd.DataFrame, resource: str, unit: str) -> Json:
     """Return each bar's total as a label, placed beyond its error bars."""
-    by_bar = bars.groupby("group", sort=False)
-    totals = by_bar[resource].sum(min_count=1)
-    texts = totals.map(lambda total: _number(total, unit))
-    ends = by_bar[f"{resource}_high"].sum()
-    return end_labels(totals.index, ends, texts.where(totals.notna(), MISSING_VALUE))
+    codes, names = pd.factorize(bars["group"].to_numpy())
+    values, highs = bars[resource].to_numpy(), bars[f"{resource}_high"].to_numpy()
+    totals, ends = (np.bincount(codes, np.nan_to_num(each)) for each in (values, highs))
+    are_known = np.bincount(codes, ~np.isnan(values)) > 0
+    texts = (
+        _number(total, unit) if is_known else MISSING_VALUE
+        for total, is_known in zip(totals, are_known, strict=True)
+    )
+    return end_labels(names, ends.tolist(), texts)
 
 
-def _role_bars(bars: pd.DataFrame, resource: str, units: Mapping[str, str]) -> Iterator[Json]:
-    protocol = bars["protocol"].iloc[0]
-    for role, rows in bars.groupby("role", sort=False):
+def _role_bars(usage: _Usage, units: Mapping[str, str]) -> Iterator[dict[str, Json]]:
+    """Yield for each role its trace of each resource."""
+    protocol = usage.curve.protocol
+    for role, rows in usage.hosts.groupby("role", sort=False):
         hovers = [_hover(f"{cell(row, 'group')}, {role}", row, units) for row in points_in(rows)]
-        colour = theme.with_opacity(protocol, _OPACITY_BY_ROLE[str(role)])
-        yield measured_bars(rows, resource, hovers, is_horizontal=True).to_plotly_json() | {
+        look = {
             "name": f"{theme.label(protocol)} {role}",
-            "marker": {"color": colour},
+            "marker": {"color": theme.with_opacity(protocol, _OPACITY_BY_ROLE[str(role)])},
             "width": 0.7,
             "showlegend": False,
+        }
+        yield {
+            key: measured_bars(rows, key, hovers, is_horizontal=True).to_plotly_json() | look
+            for key in units
         }
 
 

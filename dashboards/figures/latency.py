@@ -21,6 +21,7 @@ from dashboards.figures.drawing.curves import (
     Curve,
     has_closed_loads,
     has_curves_by_clients,
+    has_latency,
     varies,
 )
 from dashboards.figures.drawing.facets import Shown, bars, can_share, lines, title_against
@@ -47,7 +48,9 @@ from experiments.schema import (
     MEAN_LATENCY,
     MEASURES,
     THROUGHPUT,
+    at_rates,
     cell,
+    has_rates,
     is_valid,
     measures_latency,
     points_in,
@@ -90,11 +93,17 @@ _KNEE_PERCENTILE = "p50"
 _KNEE_MEASURE = PERCENTILE_COLUMNS[_KNEE_PERCENTILE]
 
 
+def _has_several_loads(points: pd.DataFrame) -> bool:
+    """Return whether closed loops vary their clients, or `load = "auto"` has measured a curve."""
+    has_curve = has_rates(points) and at_rates(points)["arrival_rate_rps"].nunique() > 1
+    return has_closed_loads(points) or (has_curve and has_latency(at_rates(points)))
+
+
 @theme.plot(
     "Latency vs. throughput",
     "Lower and further right is better.",
     caption="Latency vs. throughput.",
-    applies_to=has_closed_loads,
+    applies_to=_has_several_loads,
 )
 def latency_by_throughput(
     points: pd.DataFrame, percentile: str = "p99", view: View = AUTOMATIC

@@ -93,7 +93,7 @@ def has_workloads(points: pd.DataFrame) -> bool:
     workloads_by_protocol = compared.groupby("protocol")["workload"]
     has_several = (workloads_by_protocol.nunique() > 1).all()
     has_one_point_each = (workloads_by_protocol.value_counts() == 1).all()
-    return bool(has_several and has_one_point_each)
+    return bool(len(compared) and has_several and has_one_point_each)
 
 
 @theme.plot(

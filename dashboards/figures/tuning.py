@@ -20,7 +20,7 @@ from dashboards.figures.drawing.hover import hover_text
 from dashboards.figures.drawing.layout import AUTOMATIC, Layout, Panel, View, place_settings
 from dashboards.figures.drawing.traces import CELLS_AXIS, heat_map, measured_line
 from dashboards.figures.style import theme
-from experiments.analysis import LOADS, swept_settings, tuning_candidates, within_bound
+from experiments.analysis import LOADS, swept_settings, tuning_candidates, usual_load, within_bound
 from experiments.schema import (
     MEASURES,
     THROUGHPUT,
@@ -31,6 +31,7 @@ from experiments.schema import (
     has_rates,
     points_in,
     varying_settings,
+    without_lower_loads,
 )
 from experiments.suite import DECLARED
 from experiments.text import (
@@ -63,7 +64,15 @@ _FRONTIER_MEANING = (
 
 
 def has_many_settings(points: pd.DataFrame) -> bool:
-    """Return whether there are more than 12 curves, as after `paxoscope tune`."""
+    """Return whether there are more than 12 curves, as after `paxoscope tune`.
+
+    The request rates of `load = "auto"` are one curve, whatever Paxoscope chose for each.
+    """
+    return has_many_points(without_lower_loads(points) if has_rates(points) else points)
+
+
+def has_many_points(points: pd.DataFrame) -> bool:
+    """Like `has_many_settings`, if each request rate counts as a curve."""
     return not has_few_settings(points)
 
 
@@ -111,7 +120,11 @@ def best_settings(
             "The dashed line is the latency target, and a pale disc the best configuration that "
             "meets it."
         )
-    notes = list(_search_notes(layout, tuned, p99_ms_max))
+    # Hover labels have all settings. The notes have those that were asked, and the load.
+    asked = {*varying_settings(as_asked(layout.points), tuned), usual_load(points)}
+    notes = list(_search_notes(layout, [key for key in tuned if key in asked] or tuned, p99_ms_max))
+    if has_rates(points):  # Not all of its points are peaks.
+        layout = replace(layout, tuning="")
     return draw_grid(best_settings.title, layout, subplots, legend=legend, notes=notes, marks=marks)
 
 

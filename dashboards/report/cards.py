@@ -1,6 +1,6 @@
 """Draws the cards below the comparison table, for reports and the dashboard.
 
-A card holds one figure per position of its switch, so switching needs no server.
+A report's card holds one figure per position of its switch, so switching needs no server.
 """
 
 from collections.abc import Mapping
@@ -65,12 +65,12 @@ class Card(NamedTuple):
 
 
 def draw(choice: FigureChoice, sweep: Sweep) -> Card | Failure:
-    """Draw all faces of a card in the first screen's style."""
+    """Draw all faces of a card in the first screen's style, or the one that `choice` names."""
     variants = {"": choice}
     if switch := SWITCHES.get(choice.plot):
-        variants = {
-            value: choice.with_options(**{switch.option: value}) for value in switch.positions
-        }
+        named = choice.options.get(switch.option)
+        values = [named] if named else switch.positions
+        variants = {value: choice.with_options(**{switch.option: value}) for value in values}
     faces = {}
     for position, variant in variants.items():
         figure = variant.draw(sweep)
@@ -86,7 +86,7 @@ def _restyle(figure: go.Figure, plot: theme.FigureType[...]) -> None:
     if "panels" in facts_of(figure):
         page_baseline.shorten(figure)
     if plot in (*CARDS, latency_cdf):
-        figure.update_layout(meta={**facts_of(figure), "is_stackable": True})  # stacked_panels.js
+        figure.layout.meta = {**facts_of(figure), "is_stackable": True}  # stacked_panels.js
     if plot is latency_cdf:
         rows, _ = facts_of(figure)["shape"]
         if rows == 1:

@@ -10,6 +10,7 @@ modules that are no longer imported.
 """
 
 import re
+from collections.abc import Mapping
 from functools import cache
 from pathlib import Path
 
@@ -36,6 +37,7 @@ _REEXPORT = re.compile(r"[^{]*\{\"use strict\";[\w$]+\.exports=(?P<module>[\w$]+
 """Matches a module that only exports another `module`."""
 
 _MODULE_START = re.compile(r"(?<=\}\);)var (?P<module>[\w$]+)=W\(")
+_DEFINITION = re.compile(r"var ([\w$]+)=W\(")
 _IMPORT = re.compile(r"([\w$]+)\(\)")
 _TRACE_NAME = re.compile(r"\bname[:=]\"(?P<type>\w+)\"")
 
@@ -54,7 +56,8 @@ def strip_unused_traces(script: str) -> str:
     if registered is None or any(script.count(old) != 1 for old in _BRACKETS):
         return script
     imports = registered["imports"].split(",")
-    needed_imports = [call for call in imports if _trace_type(script, call) in TRACES]
+    starts = {each[1]: each.start() for each in reversed([*_DEFINITION.finditer(script)])}
+    needed_imports = [call for call in imports if _trace_type(script, starts, call) in TRACES]
     if len(needed_imports) != len(TRACES):
         return script
     start, end = registered.span("imports")
@@ -92,18 +95,16 @@ def _split_into_modules(script: str) -> dict[str, str]:
     return modules
 
 
-def _trace_type(script: str, call: str) -> str | None:
-    """Return the trace type that an import such as `ab()` yields, or None if it is no trace."""
+def _trace_type(script: str, starts: Mapping[str, int], call: str) -> str | None:
+    """Return the trace type that an import such as `ab()` yields, or None if it is no trace.
+
+    `starts` has the position of each module in the script.
+    """
     # The imported module only re-exports the one that declares the name of the trace type.
-    reexport = _REEXPORT.match(script, _module_position(script, call.removesuffix("()")))
+    reexport = _REEXPORT.match(script, starts.get(call.removesuffix("()"), -1))
     if reexport is None:
         return None
-    start = _module_position(script, reexport["module"])
+    start = starts.get(reexport["module"], -1)
     end = script.find("});var ", start)
     declaration = _TRACE_NAME.search(script, start, end)
     return declaration["type"] if declaration else None
-
-
-def _module_position(script: str, name: str) -> int:
-    """Return the position at which a module starts, or -1."""
-    return script.find(f"var {name}=")

@@ -9,18 +9,18 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import pandas as pd
+import plotly.graph_objects as go
 from markupsafe import Markup
 
-from dashboards.export.tables import latex_with_notes
+from dashboards.export.tables import shown_as_latex
 from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.failures import Failure
-from dashboards.figures.selection.choices import further_figures, leading_map
-from dashboards.report import cards, first_screen, html, report_files
+from dashboards.report import first_screen, html, report_files
 from dashboards.report.cards import Card
-from dashboards.report.first_screen import FigureSlot
 from dashboards.report.run_table import constant_settings, environment, peak_table, run_table
+from dashboards.report.shown_sweep import Drawn, ShownSweep, position_of
+from dashboards.report.sweep_view import SweepView
 from experiments.analysis import (
-    OperatingPoint,
     Sweep,
     SweepPair,
     group_by_rule,
@@ -40,7 +40,6 @@ from experiments.suite import Profile, is_own
 from experiments.text import (
     PLAIN,
     Headline,
-    headline_of,
     listed,
     methods_paragraph,
     pair_text,
@@ -51,7 +50,6 @@ from experiments.text import (
     shorten,
     stamp_of,
     summarize,
-    text_table_of,
 )
 
 _ROWS_MAX = 200
@@ -73,9 +71,12 @@ class _Section(NamedTuple):
 
     title: str
     card: Card
+    figure: go.Figure
     facts: Mapping[str, Any]
     faces: Mapping[str, str]
     """The figure as JSON for each label of the card's switch, if it has one."""
+    label: str
+    """The label of the face that it opens with."""
 
 
 @exporting("the report")
@@ -87,14 +88,14 @@ def write(folder: Path, sweep: Sweep | None = None) -> Path:
     return path
 
 
-def render_folder(folder: Path, sweep: Sweep | None = None) -> str:
+def render_folder(folder: Path, sweep: Sweep | None = None, view: SweepView | None = None) -> str:
     """Return a result folder's report as HTML. Pass its `sweep` if it is already loaded.
 
     Raises ResultsError if the table of runs cannot be read. The report lists other unreadable
-    files, and names the figures that cannot be drawn.
+    files, and names the figures that cannot be drawn. It shows a `view`, by default the suite's.
     """
     sweep = sweep or Sweep(read_runs(folder), folder)
-    return html.render("suite.html", **sweep_page(sweep))
+    return html.render("suite.html", **sweep_page(sweep, view))
 
 
 def render_part(sweep: Sweep, suite_file: str) -> str:
@@ -103,7 +104,7 @@ def render_part(sweep: Sweep, suite_file: str) -> str:
     return html.render("suite.html", **sweep_page(sweep) | {"commands": [command]})
 
 
-def render_pair(pair: SweepPair, chosen: OperatingPoint | None = None) -> str:
+def render_pair(pair: SweepPair, view: SweepView | None = None) -> str:
     """Return the report of a sweep and its baseline. Raises InputError if no points match."""
     commands = [
         rerun_command(sweep.runs, ["run", f"{name}/{SUITE_FILE}", "--out", f"again/{name}"])
@@ -112,7 +113,7 @@ def render_pair(pair: SweepPair, chosen: OperatingPoint | None = None) -> str:
     baseline_title, title = pair.titles.values()
     baseline_folder = pair.baseline.sweep.folder
     assert baseline_folder is not None
-    values = sweep_page(pair.sweep.at(chosen)) | {
+    values = sweep_page(pair.sweep, view) | {
         "commands": commands,
         "title": f"Paxoscope: {title} vs. {baseline_title}",
         "compared": {"title": baseline_title, "note": read_notes(baseline_folder).note},
@@ -121,15 +122,17 @@ def render_pair(pair: SweepPair, chosen: OperatingPoint | None = None) -> str:
     return html.render("suite.html", **values)
 
 
-def sweep_page(sweep: Sweep) -> dict[str, Any]:
-    """Return the template's arguments for a sweep."""
-    values = page(sweep, _of_sweep(sweep))
+def sweep_page(sweep: Sweep, view: SweepView | None = None) -> dict[str, Any]:
+    """Return the template's arguments for a view of a sweep."""
+    shown = ShownSweep.of(sweep, view)
+    values = page(shown, _of_view(shown))
     values["notes"] += _notes_on_regions(sweep.all_runs)
     return values | {"peaks": peak_table(sweep.all_runs, sweep.all_warnings)}
 
 
-def page(sweep: Sweep, screen: Mapping[str, Any]) -> dict[str, Any]:
+def page(shown: ShownSweep, screen: Mapping[str, Any]) -> dict[str, Any]:
     """Return the template's arguments: a first `screen`, and the run records below it."""
+    sweep = shown.sweep
     folder, runs, warnings = sweep.folder, sweep.all_runs, sweep.all_warnings
     assert folder is not None
     read_error = ""
@@ -139,7 +142,7 @@ def page(sweep: Sweep, screen: Mapping[str, Any]) -> dict[str, Any]:
         read_error = str(error)
     _, introduction = sweep.description
     unstated = screen["table"].unstated(warnings) if screen["table"] else warnings
-    summaries = group_by_rule(sweep.shown(unstated), runs)
+    summaries = group_by_rule(shown.concerning(unstated), runs)
     return dict(
         screen,
         title=f"Paxoscope: {' vs. '.join(reversed(runs['suite'].unique()))}",
@@ -147,7 +150,7 @@ def page(sweep: Sweep, screen: Mapping[str, Any]) -> dict[str, Any]:
         commands=[rerun_command(sweep.runs, ["run", SUITE_FILE, "--out", "again"])],
         user_note=read_notes(folder).note,
         period=_period(runs),
-        percentile=sweep.percentile,
+        percentile=shown.drawn_percentile,
         introduction=introduction,
         notes=list(_notes_on_predictions(runs)),
         unread=read_error,
@@ -166,52 +169,53 @@ def _methods(runs: pd.DataFrame, folder: Path) -> str:
     return methods_paragraph(with_choice(runs, None), PLAIN, folder) if is_valid(runs).any() else ""
 
 
-def _of_sweep(sweep: Sweep) -> dict[str, Any]:
+def _of_view(shown: ShownSweep) -> dict[str, Any]:
     """Return the first screen and the further figures, as arguments of the template."""
-    if sweep.points.empty:
-        return without_table(headline_of(sweep, None), [])
-    table = sweep.table()
-    first = [_draw_first(place, sweep) for place in first_screen.places(sweep, table)]
-    ratio_map = leading_map(table)
-    cell = ratio_map.cells_by_gain()[0] if ratio_map else None
-    further = [cards.draw(each, sweep) for each in further_figures(sweep, table, cell)]
-    parts = without_table(headline_of(sweep, table), further)
+    if not shown.has_points:
+        return without_table(shown.headline, [])
+    first = [_with_percentiles(shown, each) for each in shown.first_figures]
+    parts = without_table(shown.headline, shown.cards, shown.view.switches)
+    texts = shown.texts(_ROWS_MAX)
     return parts | {
         "pair": [each for each in first if not isinstance(each, Failure)],
         "failures": [*(each for each in first if isinstance(each, Failure)), *parts["failures"]],
-        "table": text_table_of(sweep, table, _ROWS_MAX),
-        "latex": latex_with_notes(sweep, table),
+        "table": texts,
+        "latex": shown_as_latex(shown.headline, shown.texts() if texts.further_rows else texts),
     }
 
 
-def without_table(head: Headline, figures: Sequence[Card | Failure]) -> dict[str, Any]:
+def without_table(
+    head: Headline, figures: Sequence[Card | Failure], switches: Mapping[str, str] = {}
+) -> dict[str, Any]:
     """Return a first screen that has only a headline, and cards below it."""
     return {
         "headline": head,
-        "figures": [_section(each) for each in figures if isinstance(each, Card)],
+        "figures": [_section(each, switches) for each in figures if isinstance(each, Card)],
         "failures": [each for each in figures if isinstance(each, Failure)],
         **dict.fromkeys(("pair", "table", "latex")),
     }
 
 
-def _section(card: Card) -> _Section:
-    positions = card.switch.positions if card.switch else {}
+def _section(card: Card, switches: Mapping[str, str]) -> _Section:
+    labels = card.switch.positions if card.switch else {}
     faces = {
         label: html.figure_json(html.untitled(card.faces[position].figure))
-        for position, label in positions.items()
+        for position, label in labels.items()
     }
-    return _Section(plain_text(card.figure.layout.title.text), card, facts_of(card.figure), faces)
+    position = position_of(card, switches)
+    figure = card.faces[position].figure
+    title = plain_text(figure.layout.title.text)
+    return _Section(title, card, figure, facts_of(figure), faces, labels.get(position, ""))
 
 
-def _draw_first(place: FigureSlot, sweep: Sweep) -> _Shown | Failure:
-    figure = first_screen.draw(place.choice, sweep)
+def _with_percentiles(shown: ShownSweep, drawn: Drawn) -> _Shown | Failure:
+    place, figure = drawn
     if isinstance(figure, Failure):
         return figure
     percentiles = {}
-    for name in first_screen.percentiles(sweep.percentile) if place.has_percentiles else ():
-        other = figure
-        if name != sweep.percentile:
-            other = first_screen.draw(place.choice.with_options(percentile=name), sweep)
+    own = shown.drawn_percentile
+    for name in first_screen.percentiles(own) if place.has_percentiles else ():
+        other = figure if name == own else shown.drawn(place, {"percentile": name}).figure
         if not isinstance(other, Failure):
             percentiles[name] = html.figure_json(other)
     width_min_px = facts_of(figure).get("width_min_px", 0)

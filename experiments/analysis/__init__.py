@@ -60,9 +60,10 @@ if TYPE_CHECKING:
     )
     from experiments.analysis.estimates.speedups import best_of, speedup
     from experiments.analysis.last_suite import accepted_p99_ms
-    from experiments.analysis.real_cores import CoreKind, cores_by_kind
+    from experiments.analysis.real_cores import CoreKind, cores_by_kind, has_lifted_quota
     from experiments.analysis.reference_rate import is_at_reference_rate, reference_order
     from experiments.analysis.regions import place_in_regions, region_names
+    from experiments.analysis.stored_table import StoredTable
     from experiments.analysis.sweep import Sweep, read_regions, tuning_candidates, within_bound
     from experiments.analysis.sweep_pair import SweepPair
     from experiments.analysis.variation import (
@@ -79,7 +80,7 @@ if TYPE_CHECKING:
         usual_load,
     )
     from experiments.analysis.warnings.fixes import Change
-    from experiments.analysis.warnings.result_checks import group_by_rule
+    from experiments.analysis.warnings.result_checks import at_percentile, group_by_rule
     from experiments.metrics.bottlenecks.host_resources import (
         RESOURCE_OF_USAGE,
         has_own_resources,
@@ -102,7 +103,6 @@ if TYPE_CHECKING:
         lead_shares,
         lead_shares_by_run,
         usage_by_host,
-        usage_by_run,
         with_interface_traffic,
     )
     from experiments.metrics.latency_tables import (

@@ -17,7 +17,7 @@ import tomli_w
 
 from experiments.storage import store
 from experiments.storage.table_files import ResultsError
-from experiments.suite.definition import Survey
+from experiments.suite.definition import Chosen, Survey
 
 _SUITE = "suite_toml"
 """The key in `DataFrame.attrs`. It holds a text, because pandas copies attributes at each step."""
@@ -43,6 +43,13 @@ def last_survey(folder: Path | None, runs: pd.DataFrame | None = None) -> Survey
     """Return the survey in the `last_suite`, if it has one."""
     with suppress(ValueError):  # Other programs may have written it.
         return msgspec.convert(last_suite(folder, runs).get("survey"), Survey)
+    return None
+
+
+def last_chosen(runs: pd.DataFrame) -> Chosen | None:
+    """Return what Paxoscope chose for the suite that is attached to some runs, if anything."""
+    with suppress(ValueError):  # Other programs may have written it.
+        return msgspec.convert(last_suite(None, runs).get("chosen"), Chosen)
     return None
 
 

@@ -4,8 +4,7 @@ from collections import Counter
 
 import pandas as pd
 
-from experiments.schema.peak_roles import RATE, as_asked, at_rates, design_numbers, has_rates
-from experiments.schema.points import POINT, varying
+from experiments.schema.peak_roles import RATE, design_numbers, has_rates
 from experiments.schema.suite_order import baseline_name, named_by_suite
 
 
@@ -17,20 +16,29 @@ def reference_order(table: pd.DataFrame) -> list[float]:
 
     A sweep with a baseline needs a rate that both have, so there sharing comes first.
     """
-    if not has_rates(table):
-        return []
-    designs = as_asked(at_rates(table))
-    counts = Counter(designs.drop_duplicates(varying(designs, POINT))["arrival_rate_rps"].tolist())
+    return _ordered_rates(table, _rates_of_designs(table)) if has_rates(table) else []
+
+
+def is_at_reference_rate(table: pd.DataFrame) -> "pd.Series[bool]":
+    """Return which runs or points have their design's first rate in `reference_order`."""
+    rates = _rates_of_designs(table)
+    order = _ordered_rates(table, rates)
+    by_rank = sorted(set(filter(None, rates)), key=lambda pair: order.index(pair[1]), reverse=True)
+    references = set(dict(by_rank).items())  # Each design keeps its last entry.
+    return pd.Series([pair in references for pair in rates], table.index, bool)
+
+
+def _rates_of_designs(table: pd.DataFrame) -> list[tuple[int, float] | None]:
+    """Return the design number and the rate of each row, or None unless it is at such a rate."""
+    rows = zip(design_numbers(table), table["arrival_rate_rps"], table["peak_role"], strict=True)
+    return [(design, rate_rps) if role == RATE else None for design, rate_rps, role in rows]
+
+
+def _ordered_rates(table: pd.DataFrame, rates: list[tuple[int, float] | None]) -> list[float]:
+    counts = Counter(rate_rps for _, rate_rps in dict.fromkeys(filter(None, rates)))
     named = named_by_suite(table)
     first_rps = named.first_rate_rps or (0.0 if baseline_name(table) else named.stored_rate_rps)
     return sorted(
         counts,
         key=lambda rate: (rate != first_rps, -counts[rate], rate != named.stored_rate_rps, rate),
     )
-
-
-def is_at_reference_rate(table: pd.DataFrame) -> "pd.Series[bool]":
-    """Return which runs or points have their design's first rate in `reference_order`."""
-    rank_of = {rate: rank for rank, rate in enumerate(reference_order(table))}
-    ranks = table["arrival_rate_rps"].map(rank_of).where(table["peak_role"] == RATE)
-    return ranks == ranks.groupby(design_numbers(table)).transform("min")

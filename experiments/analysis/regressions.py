@@ -38,12 +38,14 @@ from experiments.metrics.health import failure_reason
 from experiments.metrics.offered_load import sustained_load
 from experiments.schema.measures import MEASURES, THROUGHPUT
 from experiments.schema.peak_roles import LOWER_LOADS, RATE, as_asked, at_rates, is_searched_peak
-from experiments.schema.points import CHOSEN
+from experiments.schema.points import CHOSEN, without_fits
+from experiments.schema.real_hosts import on_real_hosts
 from experiments.schema.rows import Point, Run, cell, runs_in
 from experiments.schema.suite_order import searched_limit_ms
 from experiments.schema.validity import is_valid, is_valid_run
 from experiments.storage.store import CONFIGURATION_COLUMNS
 from experiments.suite import AUTO, DEFAULT_POINT_KEYS
+from experiments.suite.definition import Chosen
 
 THRESHOLD = 0.05
 """The default share by which a point may become worse."""
@@ -140,7 +142,8 @@ class Comparison:
         points = compare(runs_a, runs_b, threshold_percent / 100)
         if reason := why_not_comparable(points, runs_a, runs_b):
             causes = "".join(f"; {side} is unfinished" for side in unfinished)
-            raise InputError(f"A and B have no point in common{reason}{causes}")
+            advice = _how_to_repeat(runs_a, runs_b)
+            raise InputError(f"A and B have no point in common{reason}{causes}{advice}")
         rate_rps = unshared_reference_rate_rps(runs_a, runs_b) or 0.0
         return cls(points, changes(runs_a, runs_b), threshold_percent, tuple(unfinished), rate_rps)
 
@@ -282,6 +285,9 @@ def why_not_comparable(points: pd.DataFrame, runs_a: pd.DataFrame, runs_b: pd.Da
 
     `points` is the result of `compare` for these runs.
     """
+    has_quota_a, has_quota_b = map(_real_hosts_with_quota, (runs_a, runs_b))
+    if has_quota_a and has_quota_b and has_quota_a.isdisjoint(has_quota_b):
+        return f": only the hosts of {'A' if True in has_quota_a else 'B'} have a soft quota"
     matched = points[~points["verdict"].isin(UNMATCHED)]
     if not matched.empty:
         return " with valid runs in both" if (matched["verdict"] == "not measured").all() else ""
@@ -291,6 +297,23 @@ def why_not_comparable(points: pd.DataFrame, runs_a: pd.DataFrame, runs_b: pd.Da
         if not values_a & values_b:
             return f": {key} is {_list_values(values_a)} in A, {_list_values(values_b)} in B"
     return f": no combination of {', '.join(keys)} is in both"
+
+
+def _real_hosts_with_quota(runs: pd.DataFrame) -> set[bool]:
+    """Return whether unmodelled hosts had a soft quota, for each way in which they ran."""
+    return set(without_fits(runs[on_real_hosts(runs)])["soft_quota_cores"] > 0)
+
+
+def _how_to_repeat(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> str:
+    """Return the options with which B keeps what A had and Paxoscope now chooses, or ""."""
+    asked_a, asked_b = as_asked(runs_a), as_asked(runs_b)
+    options = [
+        f"--set {key}={values[0]}"
+        for key in Chosen(load=True, frames=True, cpus=True, store=True).settings
+        if len(values := asked_a[key].unique().tolist()) == 1
+        if values[0] not in (CHOSEN, *asked_b[key])
+    ]
+    return f"; to repeat A, rerun B with: {' '.join(options)}" if options else ""
 
 
 def unshared_reference_rate_rps(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> float | None:

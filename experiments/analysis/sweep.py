@@ -2,13 +2,17 @@
 
 import math
 from collections import defaultdict
+from collections.abc import Callable
 from contextlib import suppress
-from functools import cached_property
+from functools import cached_property, partial
 from itertools import chain
 from pathlib import Path
+from typing import Any, TypeVar, cast
 
+import numpy as np
 import pandas as pd
 
+from experiments.analysis.comparison_table.point_roles import IS_NEAREST, with_nearest
 from experiments.analysis.comparison_table.question import Question
 from experiments.analysis.comparison_table.table import REGION, ComparisonTable
 from experiments.analysis.curves.curve import is_sustained
@@ -18,10 +22,12 @@ from experiments.analysis.estimates.estimate import THROUGHPUT_COLUMNS, is_at_mo
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.last_suite import accepted_p99_ms, last_suite
 from experiments.analysis.regions import latency_by_region
+from experiments.analysis.stored_table import StoredTable
 from experiments.analysis.variation import KEYS, PROTOCOL, matching, rows_of
 from experiments.analysis.warnings.result_checks import at_percentile, check_results
 from experiments.analysis.warnings.rules import RULES
 from experiments.errors import InputError
+from experiments.metrics.p99_interval import INTERVAL_COLUMNS
 from experiments.metrics.window_latency import PERCENTILES
 from experiments.schema import suite_order
 from experiments.schema.measures import MEASURES, P99, THROUGHPUT
@@ -30,11 +36,14 @@ from experiments.schema.points import CHOSEN, POINT, varying, varying_settings
 from experiments.schema.rows import IN_LAST_SUITE, points_in
 from experiments.schema.validity import is_valid
 from experiments.schema.variants import with_variants
+from experiments.schema.wide_tables import with_columns, with_plain_texts
 from experiments.storage.joined_runs import measurements_of
 from experiments.storage.notes import read_notes
 from experiments.storage.table_files import ResultsError
 from experiments.suite import definition
 from experiments.suite.definition import split_description
+
+T = TypeVar("T")
 
 
 class Sweep:
@@ -43,6 +52,8 @@ class Sweep:
     A `folder` may also hold runs of earlier versions of its suite. These count only if the last
     suite is a single point that was measured the same way, or a single protocol: it is compared
     with earlier protocols that had its settings. Without a folder, all runs count.
+
+    Its runs never change, so each table is computed once. Callers must not modify the tables.
     """
 
     def __init__(
@@ -57,17 +68,41 @@ class Sweep:
         self._all_points = points
         self._all_warnings = warnings
         self._tables: dict[tuple[str, str], ComparisonTable] = {}
+        self._stored: dict[str, StoredTable] = {}
+        self._derived: dict[Callable[[Sweep], Any], Any] = {}
+        self._latest_view: Sweep | None = None
 
     def at(self, chosen: OperatingPoint | None) -> "Sweep":
         """Return the sweep at a reader's operating point. Raise InputError if it has no curves."""
-        if chosen is None:
+        if chosen is None or chosen == OperatingPoint.chosen_for(self.all_runs):
             return self
         if self.points.empty or not has_rates(self.points):
             (name,) = chosen.options
             advice = 'needs the request rates of a sweep with load = "auto"'
             raise InputError(f"{self.folder or 'runs'}: {name} {advice}")
-        points = None if self._all_points is None else with_choice(self._all_points, chosen)
-        return Sweep(with_choice(self.all_runs, chosen), self.folder, points, self.all_warnings)
+        view = self._latest_view
+        if view is None or chosen != OperatingPoint.chosen_for(view.all_runs):
+            view = self._latest_view = _SweepAtPoint(self, chosen)
+        return view
+
+    def once(self, derive: "Callable[[Sweep], T]") -> T:
+        """Return `derive(sweep)`, which is kept. The operating point must not matter to it."""
+        if derive not in self._derived:
+            self._derived[derive] = derive(self)
+        return cast(T, self._derived[derive])
+
+    def narrowed(self, runs: pd.DataFrame) -> "Sweep":
+        """Return a sweep of some `figure_runs`. It shares the stored tables that were read."""
+        sweep = Sweep(runs, self.folder)
+        sweep._stored = self._stored
+        return sweep
+
+    def stored(self, name: str) -> StoredTable:
+        """Return one of the folder's `TABLES`."""
+        assert self.folder is not None
+        if name not in self._stored:
+            self._stored[name] = StoredTable(partial(measurements_of, name, self.folder))
+        return self._stored[name]
 
     @cached_property
     def p99_ms_max(self) -> float:
@@ -120,11 +155,24 @@ class Sweep:
 
         Of the trials of `paxoscope tune`, only the best within its bound count.
         """
-        points = aggregate_repeats(self.runs) if self._all_points is None else self._all_points
+        points = self.all_points
         if self.runs is not self.all_runs:
             points = matching(points, self.runs)
-        points = _with_warnings(points, self.runs, self.warnings)
+        points = with_plain_texts(_with_warnings(points, self.runs, self.warnings))
         return points if self.p99_ms_max == math.inf else _best_trials(points, self.p99_ms_max)
+
+    @cached_property
+    def all_points(self) -> pd.DataFrame:
+        """The points of `all_runs`."""
+        return aggregate_repeats(self.all_runs) if self._all_points is None else self._all_points
+
+    @cached_property
+    def figure_runs(self) -> pd.DataFrame:
+        """`all_runs` as figures take them: fast to select from, and ready for `nearest_runs`."""
+        runs, chosen = with_plain_texts(self.all_runs), OperatingPoint.chosen_for(self.all_runs)
+        if chosen is None or chosen.is_peak or IS_NEAREST in runs or self.points.empty:
+            return runs
+        return with_nearest(runs, self.points, self.table().question)
 
     @property
     def description(self) -> tuple[str, str]:
@@ -164,8 +212,9 @@ class Sweep:
         own += [REGION, "lower_bound_percentile"]
         whole = points.drop(columns=own, errors="ignore")
         split = whole.join(regions.set_index(keys)[own], on=keys, how="inner")
-        # The ends of a run's p99 interval describe all regions together.
-        split[["p99_interval_low_ms", "p99_interval_high_ms"]] = math.nan
+        # The ends of a run's intervals describe all regions together.
+        ends = dict.fromkeys(chain(*INTERVAL_COLUMNS.values()), np.full(len(split), math.nan))
+        split = with_columns(split, ends)
         split.attrs = points.attrs
         return split.copy()  # Copying joins the columns; pandas warns of fragmented tables.
 
@@ -184,6 +233,29 @@ class Sweep:
             points = self.points_by_region if question.measure in PERCENTILES else self.points
             self._tables[subject, measure] = ComparisonTable(points, question)
         return self._tables[subject, measure]
+
+
+class _SweepAtPoint(Sweep):
+    """A sweep at a reader's operating point. It reuses all that does not depend on that point."""
+
+    def __init__(self, whole: Sweep, chosen: OperatingPoint) -> None:
+        points = with_choice(whole.all_points, chosen)
+        runs = with_choice(whole.all_runs, chosen)
+        super().__init__(runs, whole.folder, points, whole.all_warnings)
+        self._whole, self._chosen = whole, chosen
+        self._stored, self._derived = whole._stored, whole._derived
+        self.runs = runs if whole.runs is whole.all_runs else with_choice(whole.runs, chosen)
+        self.points = with_choice(whole.points, chosen)
+        self.warnings = whole.warnings
+        self.p99_ms_max = whole.p99_ms_max
+        self.suite_description = whole.suite_description
+
+    def at(self, chosen: OperatingPoint | None) -> Sweep:
+        return self if chosen in (None, self._chosen) else self._whole.at(chosen)
+
+    @cached_property
+    def regions(self) -> pd.DataFrame | None:
+        return self._whole.regions
 
 
 def suite_description(folder: Path | None, runs: pd.DataFrame | None = None) -> tuple[str, str]:

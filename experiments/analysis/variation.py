@@ -20,9 +20,13 @@ from experiments.schema.points import (
     has_derived_default,
     has_symmetric_links,
     is_default,
+    masked_columns,
+    rows_naming,
     varying_settings,
+    without_fits,
     without_plans,
 )
+from experiments.schema.wide_tables import values_of
 from experiments.storage import former_leaders
 from experiments.storage.store import CONFIGURATION_COLUMNS
 from experiments.suite import SHOWN_CHOICES
@@ -106,16 +110,18 @@ class Variation:
     """Tells which columns of a table differ between its rows, and which follow from others."""
 
     def __init__(self, table: pd.DataFrame, keys: Iterable[str] = (*KEYS, "suite")) -> None:
-        wanted = [key for key in dict.fromkeys(keys) if key in table]
+        wanted, table = [key for key in dict.fromkeys(keys) if key in table], without_fits(table)
         differing = varying_settings(table, dict.fromkeys([*wanted, PROTOCOL]))
+        columns = dict(zip(differing, values_of(table, differing).T, strict=True))
         if any(key in WINDOWS for key in differing):
-            table = without_plans(table)
+            columns |= masked_columns(table, rows_naming(table, "planned"))
         self._length = len(table)
-        self._codes = {key: pd.factorize(table[key])[0] for key in differing}
+        self._codes = {key: pd.factorize(columns[key])[0] for key in differing}
         if "suite" in self._codes and self.follows("suite", *(set(self._codes) - {"suite"})):
             del self._codes["suite"]
-        # Too few clients leave regions empty. That changes the latency, so it has to be shown.
-        table = table.assign(clients=CHOSEN)
+        if "client_actors" in self._codes:
+            # Too few clients leave regions empty. That changes the latency, so it has to be shown.
+            table = table.assign(clients=CHOSEN)
         self.keys = [key for key in wanted if key in self._codes and not only_follows(table, key)]
         """The columns that differ, except those that only follow their derived default."""
 
@@ -192,7 +198,7 @@ def named_by_variants(table: pd.DataFrame) -> Sequence[str]:
 
 def rows_of(table: pd.DataFrame, keys: Sequence[str]) -> list[tuple[Any, ...]]:
     """Return a tuple for each row, with its values in the columns `keys`."""
-    return [tuple(row) for row in table[list(keys)].to_numpy(object).tolist()]
+    return [tuple(row) for row in values_of(table, keys).tolist()]
 
 
 def matching(

@@ -1,9 +1,10 @@
-"""`paxoscope run --dry-run`: lists the points of a suite, their plans and their time."""
+"""`paxoscope run --dry-run`: lists the points of a suite, their plans, capacities and time."""
 
 import shlex
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from itertools import islice
 from pathlib import Path
 
 import msgspec
@@ -15,6 +16,9 @@ from actors.services.kv_filling import preloaded_keys
 from experiments.errors import InputError
 from experiments.runner import store_memory
 from experiments.runner.backends import check_runs
+from experiments.runner.defaults.corrections import Corrections
+from experiments.runner.defaults.given_loads import points_with_given_load
+from experiments.runner.defaults.suite_defaults import with_defaults
 from experiments.runner.on_ray.ray_address import find_cluster
 from experiments.runner.planning import simulation_cost
 from experiments.runner.planning.windows import with_planned_windows
@@ -24,10 +28,13 @@ from experiments.runner.progress.time_estimate import Pace, RunKind, still_progr
 from experiments.runner.suite_run import simulations_at_once
 from experiments.schema.peak_roles import RATE, TRIAL
 from experiments.schema.rows import as_run
+from experiments.storage.answers import Answers
 from experiments.suite import RunSpec, Suite, describe_point, parse
 from experiments.suite.expansion import DEFAULT_POINT_KEYS
 from experiments.suite.run_config import RunConfig
 from experiments.terminal import Terminal, numbers, titled_table
+from experiments.text.capacities import CAPACITIES_TITLE, computed_capacities
+from experiments.text.chosen_text import chosen_lines
 from experiments.text.windows import windows
 
 POINTS_MAX = 200
@@ -50,14 +57,18 @@ def print_plan(
     forecast = forecast_of(suite, folder)
     runs = [entry.run for entry in forecast]
     check_runs(runs, address)
+    fitted = list(points_with_given_load(suite, Corrections(suite, Answers())))
+    if lines := list(chosen_lines(suite.chosen, fitted)):
+        console.print(Text("\n  ".join(["Chosen for you, unless you set it:", *lines])))
     if not suite.searches_peaks:
-        _print_points(console, suite, list(suite.points()))
+        _print_points(console, suite, fitted)
     elif runs:
         points = (replace(run.config, seed=run.config.seed - run.repeat) for run in runs)
         _print_points(console, suite, list(dict.fromkeys(points)))
         console.print("An unfinished peak search is listed with its next trial.")
         if suite.load and any(run.config.peak_role == TRIAL for run in runs):
             console.print("Automatic request rates are estimates until all peaks are known.")
+    _print_capacities(console, suite, runs)
     progress = still_progress(forecast, simulations_at_once(parallel, address))
     total = progress.summary if runs else "all runs are finished"
     console.print(Text(f"{suite.name}: {total}", "bold"), soft_wrap=True)
@@ -65,6 +76,17 @@ def print_plan(
         _print_memory_per_node(console, runs)
     if progress.remaining_s() > LONG_SWEEP_S:
         _print_shorter_sweeps(console, suite, runs, simulations_at_once(parallel, address))
+
+
+def _print_capacities(console: Terminal, suite: Suite, runs: Sequence[RunSpec]) -> None:
+    """Print the computed capacity and bottleneck of each modelled point."""
+    points = (run.config for run in runs) if suite.searches_peaks else suite.points()
+    if capacities := list(islice(computed_capacities(suite, points), POINTS_MAX)):
+        console.print(Text(f"{CAPACITIES_TITLE}:"))
+        table = titled_table("", "Point", *numbers("Requests/s"), "Bottleneck")
+        for texts in capacities:
+            table.add_row(*map(Text, texts))
+        console.print(table)
 
 
 def _print_memory_per_node(console: Terminal, runs: Sequence[RunSpec]) -> None:
@@ -89,7 +111,7 @@ def _print_shorter_sweeps(
     whole_s, lines = expected_s(suite), []
     for what, setting in _ways_to_shrink(suite, runs):
         with suppress(InputError):  # Such as a run that is too short for its faults.
-            shorter_s = expected_s(parse(msgspec.to_builtins(suite), [setting]))
+            shorter_s = expected_s(with_defaults(parse(msgspec.to_builtins(suite), [setting])))
             if shorter_s < 2 / 3 * whole_s:
                 time = format_duration(shorter_s)
                 lines.append(f"  {what}, about {time}: --set {shlex.quote(setting)}")
@@ -108,7 +130,7 @@ def _ways_to_shrink(suite: Suite, runs: Sequence[RunSpec]) -> Iterator[tuple[str
         yield "only the peaks", "loads_below_peak=0"
     if suite.precision:
         yield "no precision", "precision=0"
-    if suite.repeats > 1:
+    if suite.repeats_min > 1:
         yield "one run per point", "repeats=1"
     axes: dict[str, Sequence[object]] = {**suite.axes, "case": list(suite.cases)}
     for key, values in axes.items():

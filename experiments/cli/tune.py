@@ -56,7 +56,7 @@ def run(
     console = Terminal()
     load = overrides.get("load", _load_of(path_or_name, overrides))
     of_tune = {"peak": False, "load": load, "p99_limit_ms": 0}
-    sweep = prepare_sweep(path_or_name, out, console, {**overrides, **of_tune})
+    sweep = prepare_sweep(path_or_name, out, console, {**overrides, **of_tune}, as_stated=True)
     sweep = sweep._replace(suite=replace(sweep.suite, p99_ms_max=p99_ms))
     suite, folder = sweep.suite, sweep.folder
     options.note_unused(suite, overrides)

@@ -230,16 +230,6 @@ def has_single_leader(run: RunOrPoint) -> bool:
     return has_leader or not has_others
 
 
-def usage_by_run(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFrame:
-    """Return `usage_by_host` of every run in `runs`, with its run_id."""
-    empty_table = usage_by_host(pd.DataFrame(columns=["actor", "host", "time_s"]), 0, 1)
-    tables = [
-        usage_by_host(rows, warmup_s, duration_s).assign(run_id=run_id)
-        for run_id, rows, warmup_s, duration_s in _counters_of_runs(runs, counters)
-    ]
-    return pd.concat([empty_table.assign(run_id=""), *tables], ignore_index=True)
-
-
 def actor_usage_by_run(
     runs: pd.DataFrame, counters: pd.DataFrame, *, with_clients: bool
 ) -> pd.DataFrame:

@@ -26,6 +26,9 @@ from experiments.suite.run_config import RunConfig
 QUEUE_BYTES_MIN = 1500
 """Less than a full packet is no queue."""
 
+RAY_IDLE_CORES_MAX = 0.04
+"""What Ray's idle threads may use in each actor: three times the reference machine's."""
+
 _GAUGES = (
     *REAL_LIMITS, "own_node", "has_clients", "quota_cores", "quota_group", "soft_quota",
     "host_cpu_id", *SURVEYED_LINK,
@@ -38,7 +41,7 @@ _MEASURED = (
     "quota_share", "throttled_share", "throttled_s", "ray_cores", "machine_share", "link_share",
     "congested_share", "queued_share", "core_wait_share", "own_quota", "network_mbit_s_out",
     "network_mbit_s_in", "actor_cores", "lost_quota_share", "uplink_mbit_s", "downlink_mbit_s",
-    "lost_core_share",
+    "lost_core_share", "excess_quota_share",
 )  # fmt: skip
 _NO_NODES = pd.DataFrame(columns=["host", *_GAUGES, *_MEASURED], dtype=float)
 
@@ -66,6 +69,8 @@ def usage_by_node(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
     - `throttled_share`, `throttled_s`: the share of the periods in which the quota was used up, and
       the time for which processes then waited.
     - `lost_quota_share`: the share of a soft quota that expired while the host waited for a core.
+    - `excess_quota_share`: what the actors used beyond a soft quota and Ray's idle threads, as a
+      share of that quota.
     - `actor_cores`: the cores used by the host's actors.
     - `ray_cores`: the quota used by processes other than the host's actors.
     - `machine_share`: the utilization of all cores of the machine.
@@ -118,7 +123,7 @@ def node_columns(config: RunConfig, counters: pd.DataFrame) -> dict[str, float]:
         **{key: float(hosts[key].max()) for key in ("throttled_share", "throttled_s")},
         **{key: float(hosts[key].min()) for key in SURVEYED_LINK},
         **{key: float(hosts[key].max()) for key in ("lost_quota_share", "lost_core_share")},
-        "congested_share": float(hosts["congested_share"].max()),
+        **{key: float(hosts[key].max()) for key in ("excess_quota_share", "congested_share")},
         "ray_cores": float(next(iter(busiest_first["ray_cores"]), math.nan)),
     }
 
@@ -178,6 +183,9 @@ def _usage_by_actor(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
     used_share = used_cores / nodes["quota_cores"]
     # A window may also include the burst of a soft quota.
     used_share = used_share.mask(is_soft & (used_share > 1), 1.0)
+    allowed_cores = np.fmax(nodes["quota_cores"], used_cores)  # A fault may change the quota.
+    actor_count = nodes["host"].map(counters.groupby("host")["actor"].nunique())
+    excess_cores = (actor_cores - allowed_cores - RAY_IDLE_CORES_MAX * actor_count).clip(lower=0.0)
     return nodes.assign(
         own_quota=own_quota.astype(float),
         # A cgroup that does not count CPU time has used at least its throttled periods.
@@ -185,6 +193,7 @@ def _usage_by_actor(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
         throttled_share=throttled_share,
         throttled_s=sums["throttled_s"].where(has_quota),
         lost_quota_share=(sums["quota_lost_s"] / real_s).where(is_soft),
+        excess_quota_share=(excess_cores / allowed_cores).where(is_soft),
         actor_cores=actor_cores,
         ray_cores=(used_cores - actor_cores).clip(lower=0.0).where(own_quota).mask(is_soft, 0.0),
         machine_share=sums["machine_busy_s"] / (sums["machine_busy_s"] + sums["machine_idle_s"]),

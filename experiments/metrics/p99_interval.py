@@ -22,7 +22,14 @@ BLOCKS = 5
 
 THIRDS = 3
 
-_TAIL_SHARES = (0.01, 0.1)
+INTERVAL_COLUMNS = {
+    "latency_ms_p95": ("p95_interval_low_ms", "p95_interval_high_ms"),
+    "latency_ms_p99": ("p99_interval_low_ms", "p99_interval_high_ms"),
+    "latency_ms_p999": ("p999_interval_low_ms", "p999_interval_high_ms"),
+}
+"""The columns with the ends of `interval_s`, for each tail percentile."""
+
+_WIDE_TAIL_SHARE = 0.1
 """A lucky run has no long busy period in its slowest 1%. Its slowest 10% show the correlation."""
 
 _STRETCH_MAX = 3
@@ -41,25 +48,24 @@ def blocks_of(latencies: Latencies, window: range, count: int) -> Counts:
     return blocks
 
 
-def p99_interval_s(
-    latencies: Latencies, window: range, cycle_s: float = math.nan
+def interval_s(
+    latencies: Latencies, window: range, cycle_s: float = math.nan, percent: float = 99
 ) -> tuple[float, float]:
-    """Return the ends of the p99's 95% interval; nan unless two blocks have replies.
+    """Return the ends of a tail percentile's 95% interval; nan unless two blocks have replies.
 
-    A run has seen the latencies below its p99, so the lower end is one of its own percentiles. But
-    it may have missed the long busy periods above, and then its blocks agree on too low a p99. So
-    the upper end also stretches the tail, p99 - median, by the relative error of the slowest 10%'s
-    share. That rule is a heuristic, whose coverage is in docs/internals/statistics.md.
+    A run has seen the latencies below that percentile, so the lower end is one of them. But it may
+    have missed the long busy periods above, and then its blocks agree on too low a value. So the
+    upper end also stretches the tail, percentile - median, by the relative error of the slowest
+    10%'s share. That rule is a heuristic, whose coverage is in docs/internals/statistics.md.
     """
     blocks = _independent_blocks(latencies, window, cycle_s)
     if len(blocks) < 2:
         return math.nan, math.nan
-    median_s, p99_s = (percentile_s(blocks.sum(axis=0), percent) for percent in (50, 99))
-    low_s, high_s = _woodruff_s(blocks)
-    share = max(_TAIL_SHARES)
-    stretch = min(math.exp(_tail_margin(blocks, share) / share), _STRETCH_MAX)
-    stretched_s = median_s + (p99_s - median_s) * stretch
-    high_s = max(high_s, p99_s * math.exp(_sectioning(blocks)), stretched_s)
+    median_s, tail_s = (percentile_s(blocks.sum(axis=0), each) for each in (50, percent))
+    low_s, high_s = _woodruff_s(blocks, percent)
+    relative_error = _tail_margin(blocks, _WIDE_TAIL_SHARE) / _WIDE_TAIL_SHARE
+    stretched_s = median_s + (tail_s - median_s) * min(math.exp(relative_error), _STRETCH_MAX)
+    high_s = max(high_s, tail_s * math.exp(_sectioning(blocks, percent)), stretched_s)
     rounding = math.exp(BUCKET_WIDTH)
     return max(median_s, low_s / rounding), high_s * rounding
 
@@ -73,8 +79,8 @@ def p99_interval_share(latencies: Latencies, window: range, cycle_s: float = mat
     if len(blocks) < 2:
         return math.nan
     p99_s = percentile_s(blocks.sum(axis=0), 99)
-    woodruff = max(abs(math.log(end_s / p99_s)) for end_s in _woodruff_s(blocks))
-    return math.expm1(max(_sectioning(blocks), woodruff) + BUCKET_WIDTH)
+    woodruff = max(abs(math.log(end_s / p99_s)) for end_s in _woodruff_s(blocks, 99))
+    return math.expm1(max(_sectioning(blocks, 99), woodruff) + BUCKET_WIDTH)
 
 
 def changes_without_a_third(
@@ -102,21 +108,22 @@ def _independent_blocks(latencies: Latencies, window: range, cycle_s: float) -> 
     return blocks.compress(blocks.any(axis=1), axis=0)
 
 
-def _sectioning(blocks: Counts) -> float:
-    """Return the margin of log(p99) from the blocks' own p99s. It misses a cliff just above."""
-    p99_s = percentile_s(blocks.sum(axis=0), 99)
-    return _margin([_deviation(block, 99, p99_s) for block in blocks])
+def _sectioning(blocks: Counts, percent: float) -> float:
+    """Return the margin of a log percentile from the blocks' own. It misses a cliff just above."""
+    tail_s = percentile_s(blocks.sum(axis=0), percent)
+    return _margin([_deviation(block, percent, tail_s) for block in blocks])
 
 
-def _woodruff_s(blocks: Counts) -> tuple[float, float]:
-    """Return the latencies at the p99's lowest and highest plausible rank (Woodruff's method)."""
-    # Each margin is rescaled to a tail of 1%, by the ratio of the binomial deviations.
+def _woodruff_s(blocks: Counts, percent: float) -> tuple[float, float]:
+    """Return the latencies at a percentile's lowest and highest plausible rank (Woodruff)."""
+    own_share = (100 - percent) / 100
+    # Each margin is rescaled to the percentile's tail, by the ratio of the binomial deviations.
     ranks = 100 * max(
-        _tail_margin(blocks, share) * math.sqrt(0.01 * 0.99 / (share * (1 - share)))
-        for share in _TAIL_SHARES
+        _tail_margin(blocks, share) * math.sqrt(own_share * (1 - own_share) / (share * (1 - share)))
+        for share in (own_share, _WIDE_TAIL_SHARE)
     )
     whole = blocks.sum(axis=0)
-    return percentile_s(whole, 99 - ranks), percentile_s(whole, min(100, 99 + ranks))
+    return percentile_s(whole, percent - ranks), percentile_s(whole, min(100, percent + ranks))
 
 
 def _tail_margin(blocks: Counts, share: float) -> float:

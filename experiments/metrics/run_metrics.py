@@ -37,9 +37,10 @@ from experiments.metrics.measurement_window import in_window, replies_by_bin, su
 from experiments.metrics.node_usage import node_columns
 from experiments.metrics.offered_load import overloaded
 from experiments.metrics.p99_interval import (
+    INTERVAL_COLUMNS,
     THIRDS,
     changes_without_a_third,
-    p99_interval_s,
+    interval_s,
     p99_interval_share,
 )
 from experiments.metrics.redundancy import redundancy
@@ -182,14 +183,16 @@ def _window_error_metrics(
     cycle_s = compaction_cycle_s(config, metrics["throughput_rps"])
     is_transient = config.faults or metrics["overloaded"] > 0 or cycle_s > config.duration_s
     steady = range(0) if is_transient else window
-    low_s, high_s = p99_interval_s(latencies, steady, cycle_s)
+    intervals_ms: dict[str, float] = {}
+    for measure, columns in INTERVAL_COLUMNS.items():
+        ends_s = interval_s(latencies, steady, cycle_s, PERCENTILES[measure])
+        intervals_ms |= {column: 1e3 * end_s for column, end_s in zip(columns, ends_s, strict=True)}
     return {
         "throughput_error_share": throughput_change,
         "median_error_share": median_change,
         "p99_error_share": p99_change,
         "p99_interval_share": p99_interval_share(latencies, steady, cycle_s),
-        "p99_interval_low_ms": 1e3 * low_s,
-        "p99_interval_high_ms": 1e3 * high_s,
+        **intervals_ms,
         "compaction_cycle_s": cycle_s,
     }
 

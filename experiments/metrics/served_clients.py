@@ -48,7 +48,8 @@ def service_by_host(counters: pd.DataFrame, warmup_s: float, duration_s: float) 
     """Return host, throughput_rps and latency_ms_mean of each host for which clients have waited.
 
     The latency is by Little's law, so it includes the requests that got no reply in the window. It
-    is at most the time since the load began. Earlier releases did not count these.
+    is nan if a host has answered too few for that, so that the result would exceed the time since
+    the load began. Earlier releases did not count these.
     """
     clients = counters[counters["host"] < 0]
     samples = in_window(clients, warmup_s, duration_s).filter(like=_OUTSTANDING).fillna(0.0)
@@ -61,7 +62,8 @@ def service_by_host(counters: pd.DataFrame, warmup_s: float, duration_s: float) 
     if len(waiting):  # In some protocols, hosts without clients reply for the leader.
         answers.iloc[int(waiting.argmax())] += all_answers.sum() - answers.sum()
     throughput_rps = answers / duration_s
-    latency_s = (waiting / throughput_rps).clip(upper=warmup_s + duration_s)
+    latency_s = waiting / throughput_rps
+    latency_s = latency_s.where(latency_s <= warmup_s + duration_s)
     served = {"throughput_rps": throughput_rps, "latency_ms_mean": 1e3 * latency_s}
     return pd.DataFrame(served).rename_axis("host").reset_index()
 

@@ -86,5 +86,5 @@ def _load_suites(*, quick: bool, backend: str | None, precision: float | None) -
 def _with_few_repeats(suite: Suite) -> Suite:
     """Return the suite with its repeats fixed: as declared if a claim needs it, otherwise one."""
     is_judged = any(suite.name in claim.suites for claim in CLAIMS)
-    repeats = suite.repeats if is_judged else 1
+    repeats = suite.repeats_min if is_judged else 1
     return replace(suite, repeats=repeats, repeats_max=repeats)

@@ -108,7 +108,7 @@ def simulate_faults(
     """Return what the faults of a study cost in the model, by protocol and case."""
     suite = load_suite(study.fault_suite, {**model, "backend": "simulation"})
     finished = run_suite(
-        prepare_sweep(suite, folder / suite.name, console), console, address=address
+        prepare_sweep(suite, folder / suite.name, console, as_stated=True), console, address=address
     )
     return costs_by_point(finished.folder, list(finished.rows.values()))
 

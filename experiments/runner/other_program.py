@@ -21,6 +21,7 @@ from experiments.storage.former_defaults import suite_to_rerun
 from experiments.storage.record import Code
 from experiments.storage.set_aside import aside_path, set_aside
 from experiments.suite import Suite
+from experiments.suite.definition import Chosen
 from experiments.terminal import Terminal
 
 
@@ -93,10 +94,14 @@ def has_finished(folder: Path, suite: Suite) -> bool:
 
 
 def _asks_the_same(suite: Suite, stored: Suite, stored_rate_rps: float) -> bool:
-    """Return whether two suites differ at most in their display, and in what Paxoscope chose."""
+    """Return whether two suites differ at most in their display, and in what a survey chose."""
     if suite.lacks_request_size:
         stored = stored.without("request_bytes")
-    ignored = ["description", "subject", "measure", "percentile", "survey"]
+    suite, stored = (
+        replace(each, chosen=each.chosen or Chosen(), repeats=each.repeats_min)
+        for each in (suite, stored)
+    )
+    ignored = ["description", "subject", "measure", "percentile", "survey", "preferred_quota_cores"]
     if suite.reference_rate_rps in (0, stored_rate_rps):
         ignored.append("reference_rate_rps")
     return replace(suite, **{key: getattr(stored, key) for key in ignored}) == stored

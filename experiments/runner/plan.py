@@ -33,7 +33,7 @@ class Plan(ABC):
 
     suite: Suite
     is_fixed = False
-    """Whether all runs are known in advance."""
+    """Whether all runs are known in advance, apart from any that correct them."""
 
     @abstractmethod
     def ready(self) -> list[RunSpec]:
@@ -92,8 +92,9 @@ class GridPlan(Plan):
 class StagedPlan(Plan):
     """Chains plans. A generator of `stages` resumes only after its previous stage has ended."""
 
-    def __init__(self, suite: Suite, stages: Iterator[Plan]) -> None:
+    def __init__(self, suite: Suite, stages: Iterator[Plan], *, is_fixed: bool = False) -> None:
         self.suite = suite
+        self.is_fixed = is_fixed
         self._stage: Plan = GridPlan(suite, [])
         self._stages = stages
 

@@ -46,7 +46,7 @@ class PointPlan:
         self.run_ids = [run.run_id for run in runs]
         self._asked_share = suite.precision / 100
         """How far an interval may reach from its median, as a share of the median."""
-        self._repeats_min = min(max(suite.repeats, precision.REPEATS_MIN), len(runs))
+        self._repeats_min = min(max(suite.repeats_min, precision.REPEATS_MIN), len(runs))
         self._runs_to_redo = [run for run in runs if run.run_id in rows and run.run_id in again]
         self._waiting = [*self._runs_to_redo, *(run for run in runs if run.run_id not in rows)]
         kept_ids = [run_id for run_id in self.run_ids if run_id in rows and run_id not in again]

@@ -4,6 +4,7 @@ import os
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
@@ -17,6 +18,7 @@ from experiments.analysis.reference_rate import reference_order
 from experiments.analysis.sweep import Sweep
 from experiments.errors import InputError
 from experiments.model.capacity import can_saturate
+from experiments.runner.defaults.suite_defaults import with_defaults
 from experiments.runner.other_program import OtherProgram, has_finished
 from experiments.runner.planning import margins
 from experiments.schema.validity import is_valid
@@ -87,12 +89,14 @@ def prepare_sweep(
     console: Terminal | None = None,
     overrides: Overrides | None = None,
     origin: Path | None = None,
+    *,
+    as_stated: bool = False,
 ) -> PreparedSweep:
     """Prepare a sweep without writing anything, and say what will not run as asked.
 
     `source` is a suite's name or path with `overrides`, or a checked suite with its `origin`. A
-    rerun keeps the origin's reference rate and request size, and a continued folder its survey.
-    Raise InputError.
+    rerun keeps the origin's reference rate, request size and quota, and a continued folder its
+    survey. The suite gets Paxoscope's defaults, unless it is to run `as_stated`. Raise InputError.
     """
     overrides = overrides or {}
     suite, reasons = load_to_run(source, overrides) if isinstance(source, str) else (source, [])
@@ -100,19 +104,22 @@ def prepare_sweep(
         runs_file = expand_home(source).with_name(store.RUNS_FILE)
         origin = runs_file.parent if runs_file.is_file() else None
     folder = out or suite.default_folder
-    if origin and origin.resolve() != folder.resolve() and suite.load:
-        suite = _with_request_size_of(origin, suite)
-        if "reference_rate_rps" not in overrides:
+    if not as_stated:
+        suite = with_defaults(suite)
+    if origin and origin.resolve() != folder.resolve():
+        suite = _with_hosts_of(origin, suite)
+        if suite.load and "reference_rate_rps" not in overrides:
             suite = _with_rate_of(origin, suite)
     if console:
         for note in _notes(suite, reasons):
             console.print(note, style="yellow", soft_wrap=True)
-    return PreparedSweep(replace(suite, survey=_survey_of(folder)), folder, origin)
+    return PreparedSweep(replace(suite, survey=survey_to_continue(folder, suite)), folder, origin)
 
 
 def load_to_run(path_or_name: str, overrides: Overrides) -> tuple[Suite, list[str]]:
     """Return what `load_possible` does. The suite of a result folder keeps its former defaults."""
-    return load_possible(path_or_name, overrides, restate)
+    has_new_load = bool(overrides.get("peak") or overrides.get("arrival_rate_rps"))
+    return load_possible(path_or_name, overrides, partial(restate, has_new_load=has_new_load))
 
 
 def _with_rate_of(origin: Path, suite: Suite) -> Suite:
@@ -124,17 +131,24 @@ def _with_rate_of(origin: Path, suite: Suite) -> Suite:
     return suite
 
 
-def _with_request_size_of(origin: Path, suite: Suite) -> Suite:
-    surveyed = replace(suite, survey=last_survey(origin)).surveyed_settings
-    return replace(suite, base=suite.base | surveyed)
+def _with_hosts_of(origin: Path, suite: Suite) -> Suite:
+    """Return a suite with the request size and the soft quota that its origin's survey chose."""
+    surveyed = replace(suite, survey=last_survey(origin))
+    quota_cores = suite.preferred_quota_cores or surveyed.quota_cores
+    base = suite.base | surveyed.surveyed_settings
+    return replace(suite, base=base, preferred_quota_cores=quota_cores)
 
 
-def _survey_of(folder: Path) -> Survey | None:
-    """Return the survey of a folder that this code continues."""
+def survey_to_continue(folder: Path, suite: Suite) -> Survey | None:
+    """Return the survey of a folder that this code continues, if it holds for a suite's hosts."""
     with suppress(ResultsError):  # Whoever opens the folder reports it.
         survey = last_survey(folder)
+        if survey is None or survey.quota_rule != suite.quota_rule or store.other_code(folder):
+            return None
+        points = (point for point, _ in suite.described() if point.has_real_hosts)
+        holds = all(point.replicas <= survey.hosts for point in points)
         # If no run has succeeded, the user may have repaired the cluster since.
-        if survey and not store.other_code(folder) and is_valid(store.all_runs(folder)).any():
+        if holds and is_valid(store.all_runs(folder)).any():
             return survey
     return None
 

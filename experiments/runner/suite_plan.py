@@ -7,6 +7,8 @@ from itertools import product
 import pandas as pd
 
 from actors.systems import registry
+from experiments.runner.defaults.corrections import Corrections
+from experiments.runner.defaults.given_loads import points_with_given_load
 from experiments.runner.plan import Forecast, GridPlan, Plan, StagedPlan
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.search.equal_load import EqualLoadPlan
@@ -27,13 +29,18 @@ def plan_of(suite: Suite, results: ResultsWriter) -> Plan:
     ask_known_questions(suite, results)
     if suite.searches_peaks:
         return StagedPlan(suite, _search_and_measure(suite, results))
-    return first_stage(suite, results)
+    if suite.chosen is None:
+        return first_stage(suite, results)
+    stages = _measure_and_correct(suite, results)
+    return StagedPlan(resolved(suite, results), stages, is_fixed=not suite.precision)
 
 
 def ask_known_questions(suite: Suite, results: ResultsWriter) -> None:
     """Record the questions of a suite, as far as its stored runs determine them."""
     if suite.searches_peaks:
         suite = with_points(suite, searches_of(suite, results.answers()).known_points())
+    else:
+        suite = resolved(suite, results)
     results.ask(expand(suite))
 
 
@@ -41,9 +48,9 @@ def first_stage(suite: Suite, stored: StoredRuns) -> Plan:
     """Return the stage with which `plan_of` begins. Its forecast covers the whole suite."""
     if suite.searches_peaks:
         searches = searches_of(suite, stored.answers(retries_trials=True))
-        searches.next_stage += first_stage(searches.suite_at_peaks(), stored).forecast()
+        searches.next_stage += _missing_runs(searches.suite_at_peaks(), stored).forecast()
         return searches
-    return _missing_runs(suite, stored)
+    return _missing_runs(resolved(suite, stored), stored)
 
 
 def _missing_runs(suite: Suite, stored: StoredRuns, tried: Collection[str] = ()) -> Plan:
@@ -66,11 +73,26 @@ def searches_of(suite: Suite, answers: Answers) -> PeakPlan:
     return (EqualLoadPlan if suite.load else PeakPlan)(suite, answers)
 
 
-def at_peaks(suite: Suite, results: StoredRuns) -> Suite:
-    """Return the suite with the points that its stored trials lead to, if it searches peaks."""
-    if not suite.searches_peaks:
+def resolved(suite: Suite, results: StoredRuns) -> Suite:
+    """Return the suite with the points that its stored runs lead to, with all their settings."""
+    if suite.searches_peaks:
+        return searches_of(suite, results.answers()).suite_at_peaks()
+    if suite.chosen is None:
         return suite
-    return searches_of(suite, results.answers()).suite_at_peaks()
+    return with_points(suite, points_with_given_load(suite, Corrections(suite, results.answers())))
+
+
+def _measure_and_correct(suite: Suite, results: ResultsWriter) -> Iterator[Plan]:
+    """Yield the missing runs of a suite without searches, and then those that correct them."""
+    tried: set[str] = set()  # A run that fails is repeated only by the next command.
+    while True:
+        found = resolved(suite, results)
+        runs = expand(found)
+        results.ask(runs)
+        yield _missing_runs(found, results, tried)
+        if tried >= (run_ids := {run.run_id for run in runs}):
+            return
+        tried |= run_ids
 
 
 def _search_and_measure(suite: Suite, results: ResultsWriter) -> Iterator[Plan]:
@@ -109,7 +131,7 @@ def _next_round(
     """
     ranks = {}
     for step, points in enumerate(steps):
-        for point, repeat in product(points, range(suite.repeats)):
+        for point, repeat in product(points, range(suite.repeats_min)):
             turn = 0 if point.backend == "simulation" else repeat
             ranks[run_of(suite, point, repeat).run_id] = step > 0, turn, step
     runs = [run for run in missing if run.run_id in ranks]

@@ -180,6 +180,7 @@ class Command:
         for folder, suite in suites.items():
             with ResultsWriter(folder, suite) as results:
                 self._planned[folder] = first_stage(suite, results).forecast()
+                self._progress.resume(results, self._planned[folder], self._name_of(folder))
                 if self._planned[folder]:
                     results.decide(unfinished="run")
 
@@ -256,10 +257,14 @@ class Command:
         self, plan: Plan, results: ResultsWriter, ready: list[RunSpec]
     ) -> tuple[Backend, list[RunSpec]]:
         """Show a plan's progress. Return the first backend that its ready runs need, with those."""
+        self._progress.resume(results, plan.forecast(), self._name_of(results.folder))
         self._show(plan, results)
         backend, runs = self._backends.open_next(ready)
         self._with_own_files.update(run.config for run in runs if run.config.own_files)
         return backend, runs
+
+    def _name_of(self, folder: Path) -> str:
+        return folder.relative_to(self._folder).as_posix()
 
     def _show(self, plan: Plan, results: ResultsWriter, activity: str = "") -> None:
         """Start the progress bar and file with a plan, or continue them with it.
@@ -270,7 +275,7 @@ class Command:
         results.decide(unfinished="tune" if self._is_tuning else "run")
         begins_planned_suite = self._planned.pop(folder, None) is not None
         later = chain.from_iterable(self._planned.values())
-        self._progress.follow(plan, later, folder.relative_to(self._folder).as_posix())
+        self._progress.follow(plan, later, self._name_of(folder))
         if not self.has_run:
             self.has_run = True
             summary, place = activity or self._progress.summary, describe_place(self._address)
@@ -319,7 +324,7 @@ def _resume_hint(
     if runs is None:  # The total is not known in advance.
         saved = sum(outcome == OK for outcome in outcomes.values())
         return f"{saved} runs are saved; resume with: {command}"
-    total = suite.repeats * len(list(suite.points()))
+    total = suite.repeats_min * len(list(suite.points()))
     missing = sum(outcomes.get(run.run_id) != OK for run in runs)
     return f"{total - missing} of {total} runs are saved; resume with: {command}"
 

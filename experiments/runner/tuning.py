@@ -34,7 +34,7 @@ from experiments.errors import InputError
 from experiments.runner.plan import Forecast, Plan, StagedPlan
 from experiments.runner.search.equal_load import EqualLoadPlan
 from experiments.runner.search.peak_search import with_points
-from experiments.runner.suite_plan import at_peaks, plan_of, rows_of
+from experiments.runner.suite_plan import plan_of, resolved, rows_of
 from experiments.schema.measures import THROUGHPUT
 from experiments.schema.rows import Point
 from experiments.schema.validity import is_valid_run
@@ -132,7 +132,7 @@ class TuningPlan(StagedPlan):
             if suite.load:
                 of_trial = EqualLoadPlan(_rate_search(suite, middle), Answers()).forecast()
             else:
-                of_trial = [Forecast(sample, may_be_stored=self._is_resumed)] * suite.repeats
+                of_trial = [Forecast(sample, may_be_stored=self._is_resumed)] * suite.repeats_min
             forecast += trials * of_trial
         return forecast
 
@@ -161,7 +161,7 @@ class TuningPlan(StagedPlan):
         (settings,) = choices
         sweep = _rate_search(suite, settings)
         yield plan_of(sweep, self._results)
-        loads = sorted(at_peaks(sweep, self._results).points(), key=attrgetter("arrival_rate_rps"))
+        loads = sorted(resolved(sweep, self._results).points(), key=attrgetter("arrival_rate_rps"))
         curve = Curve(self._medians(suite, loads))
         met = curve.within(suite.p99_ms_max).met
         return [met] if met else curve.sustained[:1] or summarise([[]])

@@ -210,10 +210,12 @@ DIAGNOSTICS = (
     "cpu_us_per_request_other_hosts", "batch_bytes_mean", "follower_lag_share",
     "starved_share", "clock_error_ms", "p99_interval_share", "compaction_cycle_s",
     "p99_interval_low_ms", "p99_interval_high_ms",
+    "p95_interval_low_ms", "p95_interval_high_ms", "p999_interval_low_ms", "p999_interval_high_ms",
     "imbalance_loss_share", "own_node", "ray_cores", "throttled_share", "throttled_s",
     "congested_share", "client_link_share", "dissemination_full_share", "disk_busy_share",
     "host_cpu_id", "lost_quota_share", "cores_kept_awake", "speed_probe_ms",
     *SURVEYED_LINK, "link_capacity_rps", "unix_buffer_bytes", "lost_core_share",
+    "excess_quota_share",
 )  # fmt: skip
 """Further numbers of a run, by which it is judged."""
 

@@ -8,16 +8,21 @@ The chosen values differ between protocols. So runs are compared by the settings
 asked for, see `as_asked`. The repeats of a point differ only in seed and length.
 """
 
-from itertools import chain
 from typing import Any
 
+import numpy as np
 import pandas as pd
-from pandas.api.types import is_numeric_dtype
 
 from experiments.schema.bottleneck import DELAYS
-from experiments.schema.points import CHOSEN, POINT, varying, without_plans
+from experiments.schema.points import (
+    POINT,
+    masked_columns,
+    rows_naming,
+    varying_settings,
+    without_fits,
+)
 from experiments.schema.rows import RunOrPoint
-from experiments.suite import AUTO
+from experiments.schema.wide_tables import values_of, with_columns
 
 TRIAL = "trial"
 BELOW = "below"
@@ -39,25 +44,28 @@ _UNLESS_FAIR: dict[str, Any] = {"cores_per_host": 0, "lagging_replicas": "leave_
 def as_asked(table: pd.DataFrame) -> pd.DataFrame:
     """Return runs or points in which each value that Paxoscope has chosen is a placeholder.
 
-    The placeholder is `CHOSEN` or `AUTO`. So rows are equal in their settings if the user has asked
-    for the same. For this, `peak_role` is also emptied, and `tuned` gets a normal form.
+    The placeholder is `CHOSEN`, `AUTO`, or the value that a fitted one replaced. So rows are equal
+    in their settings if the user has asked for the same. For this, `peak_role` is also emptied, and
+    `tuned` gets a normal form.
     """
-    table = without_plans(table)
-    if "tuned" not in table or not table["tuned"].any():
-        return table
-    tuned = table["tuned"]
-    settings_by_text = {text: text.split() for text in tuned.unique()}
-    tunable_keys = set(chain(DELAYS, *settings_by_text.values()))
-    masked_columns = {}
-    for key in tunable_keys.intersection(table.columns):
-        texts_with_key = [text for text, keys in settings_by_text.items() if key in keys]
-        is_chosen = tuned.isin(texts_with_key)
-        if key in DELAYS:  # The searches of release 0.2.0 left the delays of batches at 0.
-            is_chosen |= (tuned != "") & (table[key] == 0)
-        placeholder = CHOSEN if is_numeric_dtype(table[key]) else AUTO
-        masked_columns[str(key)] = table[key].mask(is_chosen, _UNLESS_FAIR.get(key, placeholder))
-    normal_forms = {text: normalize_tuned(keys) for text, keys in settings_by_text.items()}
-    return table.assign(**masked_columns, peak_role="", tuned=tuned.map(normal_forms))
+    table = without_fits(table)
+    chosen, tuned = rows_naming(table, "planned"), rows_naming(table, "tuned")
+    if not tuned:
+        return with_columns(table, masked_columns(table, chosen))
+    texts = table["tuned"].to_numpy(object)
+    for key, rows in tuned.items():
+        chosen[key] = rows | chosen.get(key, False)
+    delays = [key for key in DELAYS if key in table]
+    # The searches of release 0.2.0 left the delays of batches at 0.
+    for key, delays_ms in zip(delays, values_of(table, delays).T, strict=True):
+        chosen[str(key)] = ((texts != "") & (delays_ms == 0)) | chosen.get(key, False)
+    columns = masked_columns(table, chosen, _UNLESS_FAIR)
+    normal_forms = {text: normalize_tuned(text.split()) for text in set(texts)}
+    if any(text != form for text, form in normal_forms.items()):
+        columns["tuned"] = np.array([normal_forms[text] for text in texts], object)
+    if "peak_role" not in table or table["peak_role"].to_numpy(object).any():
+        columns["peak_role"] = np.full(len(table), "", object)
+    return with_columns(table, columns)
 
 
 def normalize_tuned(tuned: list[str]) -> str:
@@ -73,7 +81,7 @@ def clients_first(key: str) -> bool:
 
 def has_peaks(table: pd.DataFrame) -> bool:
     """Return whether a search has chosen the number of clients of any run or point."""
-    return bool(_has_chosen_load(table).any())
+    return any(text.startswith("clients") for text in set(table["tuned"].tolist()))
 
 
 def is_searched_peak(row: RunOrPoint) -> bool:
@@ -89,7 +97,7 @@ def without_lower_loads(table: pd.DataFrame) -> pd.DataFrame:
 
 def has_rates(table: pd.DataFrame) -> bool:
     """Return whether any run or point is at a request rate of `load = "auto"`."""
-    return "peak_role" in table and bool((table["peak_role"] == RATE).any())
+    return "peak_role" in table and RATE in table["peak_role"].tolist()
 
 
 def at_rates(table: pd.DataFrame) -> pd.DataFrame:
@@ -100,7 +108,10 @@ def at_rates(table: pd.DataFrame) -> pd.DataFrame:
 def design_numbers(table: pd.DataFrame) -> "pd.Series[int]":
     """Return a number for each run or point. A peak and all its request rates share one."""
     asked = as_asked(table)
-    return asked.groupby(varying(asked, (k for k in POINT if k != "arrival_rate_rps"))).ngroup()
+    keys = varying_settings(asked, (key for key in POINT if key != "arrival_rate_rps"))
+    numbers: dict[tuple[Any, ...], int] = {}
+    designs = map(tuple, values_of(asked, keys).tolist())
+    return pd.Series([numbers.setdefault(each, len(numbers)) for each in designs], table.index, int)
 
 
 def with_most_clients(table: pd.DataFrame) -> pd.DataFrame:

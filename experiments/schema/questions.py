@@ -13,6 +13,7 @@ from msgspec.structs import replace
 from experiments.schema.peak_roles import BELOW, RATE, normalize_tuned
 from experiments.schema.points import VARYING_IN_REPEATS
 from experiments.schema.rows import Run
+from experiments.suite.fitted import unfitted
 from experiments.suite.run_config import RunConfig, config_of
 
 LOAD_SETTINGS = {BELOW: "clients", RATE: "arrival_rate_rps"}
@@ -36,7 +37,7 @@ class Question(NamedTuple):
         """Return the question that a run with these settings answers."""
         tuned, load_key = config.tuned.split(), LOAD_SETTINGS.get(config.peak_role)
         chosen = [*tuned, *config.planned.split(), *filter(None, [load_key]), "peak_role"]
-        point = with_defaults(config, [*chosen, *VARYING_IN_REPEATS])
+        point = with_defaults(unfitted(config), [*chosen, *VARYING_IN_REPEATS])
         if tuned:  # Pilots choose some of these settings for some roles, and the search for others.
             point = replace(point, tuned=normalize_tuned(tuned), planned="")
         if config.own_files:  # A trace counts by its digest, wherever it is.

@@ -83,6 +83,10 @@ class RunOrPoint(SettingColumns, _Measures):
     p99_interval_share: float
     p99_interval_low_ms: float
     p99_interval_high_ms: float
+    p95_interval_low_ms: float
+    p95_interval_high_ms: float
+    p999_interval_low_ms: float
+    p999_interval_high_ms: float
     compaction_cycle_s: float
     unrecovered: float
     outage: str
@@ -137,6 +141,7 @@ class Run(RunOrPoint):
     throttled_share: float
     throttled_s: float
     lost_quota_share: float
+    excess_quota_share: float
     lost_core_share: float
     cores_kept_awake: float
     speed_probe_ms: float
@@ -199,7 +204,15 @@ class Point(RunOrPoint):
     throughput_noise_share: float
     latency_noise_share: float
     median_noise_share: float
+    p95_noise_share: float
     p99_noise_share: float
+    p999_noise_share: float
+    unavailability_s_repeats: int
+    leaderless_s_repeats: int
+    retry_wait_s_repeats: int
+    recovery_s_repeats: int
+    catch_up_s_repeats: int
+    machine_share: float
     observed_ms_p50: float
     observed_ms_p99: float
     name: NotRequired[str]

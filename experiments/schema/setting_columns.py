@@ -78,6 +78,7 @@ class SettingColumns(TypedDict):
     kv_get_fraction: float
     kv_reads: str
     kv_writes: str
+    kv_start: str
     kv_zipf_skew: float
     kv_popular_keys: str
     kv_conflict_fraction: float
@@ -97,4 +98,5 @@ class SettingColumns(TypedDict):
     own_files: str
     tuned: str
     planned: str
+    fitted: str
     peak_role: str

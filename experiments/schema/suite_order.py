@@ -13,6 +13,7 @@ import msgspec
 import pandas as pd
 
 from experiments.schema.points import CHOSEN, FOLDER
+from experiments.schema.wide_tables import Attribute
 from experiments.suite.definition import PERCENTILE_COLUMNS
 from experiments.suite.run_config import RunConfig
 
@@ -72,7 +73,7 @@ def remember(table: pd.DataFrame, suite: Mapping[str, Any], stored_rate_rps: flo
     values = {**listed.axes, "case": list(listed.cases), "protocol": _protocols(listed)}
     order = [f"{key}={text}" for key in values for text in values[key] if isinstance(text, str)]
     if order:
-        table.attrs[_ORDER] = tuple(order)
+        table.attrs[_ORDER] = Attribute(order)
     shown = listed.subject, listed.measure, listed.percentile
     loads = _first_rate_rps(listed), listed.load
     of_cases = (case.get("arrival_rate_rps") for case in listed.cases.values())
@@ -83,8 +84,8 @@ def remember(table: pd.DataFrame, suite: Mapping[str, Any], stored_rate_rps: flo
 
 
 def _attach(table: pd.DataFrame, named: Named) -> None:
-    # A plain tuple, because pandas copies the attributes at each step, and may store them as JSON.
-    table.attrs[_NAMED] = *named[1:], *named.axes
+    # It is flat, because pandas may store the attributes as JSON.
+    table.attrs[_NAMED] = Attribute((*named[1:], *named.axes))
 
 
 def _first_rate_rps(listed: _Listed) -> float:
@@ -95,8 +96,8 @@ def _first_rate_rps(listed: _Listed) -> float:
 def remember_baseline(table: pd.DataFrame, titles: Mapping[str, str], asked: Named) -> None:
     """Give a two-sweep table the title of each folder. The first folder is the baseline."""
     baseline, _ = titles
-    table.attrs[_ORDER] = (*table.attrs.get(_ORDER, ()), f"{FOLDER}={baseline}")
-    table.attrs[_TITLES] = tuple(titles.items())
+    table.attrs[_ORDER] = Attribute((*table.attrs.get(_ORDER, ()), f"{FOLDER}={baseline}"))
+    table.attrs[_TITLES] = Attribute(titles.items())
     _attach(table, asked)
 
 
@@ -114,7 +115,7 @@ def remember_limits(table: pd.DataFrame, limits_ms: Mapping[str, float]) -> None
     """
     before_ms, after_ms = limits_ms.values()
     if before_ms != after_ms:
-        table.attrs[_LIMITS] = tuple(limits_ms.items())
+        table.attrs[_LIMITS] = Attribute(limits_ms.items())
         _attach(table, named_by_suite(table)._replace(p99_limit_ms=after_ms or before_ms))
 
 
@@ -156,7 +157,7 @@ def concatenated(tables: Sequence[pd.DataFrame]) -> pd.DataFrame:
     """Return the rows of several tables, with the orders of their suites one after the other."""
     whole = pd.concat(tables)
     if order := tuple(entry for table in tables for entry in table.attrs.get(_ORDER, ())):
-        whole.attrs[_ORDER] = tuple(dict.fromkeys(order))
+        whole.attrs[_ORDER] = Attribute(dict.fromkeys(order))
     return whole
 
 

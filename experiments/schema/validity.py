@@ -36,6 +36,11 @@ def is_valid_run(run: Run | None) -> bool:
     return run is not None and run["outcome"] == OK and run["safety"] == OK
 
 
+def is_unsafe_run(run: Run) -> bool:
+    """Return whether a run finished, but violated safety."""
+    return run["outcome"] == OK and run["safety"] != OK
+
+
 def is_undecided(run: Run) -> bool:
     """Return whether the linearizability check of a valid run was inconclusive.
 

@@ -2,8 +2,8 @@
 
 - A search has one accepted answer: its best trial so far, and then its peak. Invalid trials stay,
   so that their failures are reported.
-- A question of a search has one accepted *attempt*: the repeats with the latest chosen settings.
-  An invalid run replaces no valid one.
+- A question has one accepted *attempt*: the repeats with the latest chosen settings.
+  An invalid run replaces no valid one, and no run replaces one that violated safety.
 - A valid run of fixed length replaces its twin that ended early.
 - In the simulator, the seed determines everything, so the last of two valid twins counts.
 """
@@ -15,7 +15,7 @@ from typing import NamedTuple, Self
 from experiments.schema.peak_roles import AT, TRIAL
 from experiments.schema.questions import Question, attempt_of, stored_config
 from experiments.schema.rows import Run
-from experiments.schema.validity import is_valid_run
+from experiments.schema.validity import is_unsafe_run, is_valid_run
 from experiments.storage.record import Reason, Replacement
 from experiments.suite.run_config import RunConfig
 
@@ -28,12 +28,13 @@ class _Entry(NamedTuple):
     question: Question
     repeat: int
     is_valid: bool
+    is_unsafe: bool
     throughput_rps: float
 
     @classmethod
     def of(cls, row: Run) -> Self:
         config = stored_config(row)
-        facts = row["repeat"], is_valid_run(row), row["throughput_rps"]
+        facts = row["repeat"], is_valid_run(row), is_unsafe_run(row), row["throughput_rps"]
         return cls(row["run_id"], config, Question.of(config), *facts)
 
     @property
@@ -81,7 +82,8 @@ class Acceptance:
             self._keep_one_answer_of_search(new)
         if new.question.role == TRIAL:
             return
-        if new.config.tuned:
+        others = self._accepted(self.ids_at(new.question))
+        if new.config.tuned or any(each.config.fitted for each in others):
             self._keep_one_attempt(new)
         for twin in self._accepted(self._twin_ids[new.twin_key]):
             if twin is not new:
@@ -100,7 +102,8 @@ class Acceptance:
     def _keep_one_attempt(self, new: _Entry) -> None:
         attempt = attempt_of(new.config)
         for other in self._accepted(self.ids_at(new.question)):
-            if attempt_of(other.config) != attempt and (new.is_valid or not other.is_valid):
+            is_replaceable = not other.is_unsafe and (new.is_valid or not other.is_valid)
+            if is_replaceable and attempt_of(other.config) != attempt:
                 self._replace(other, Reason.REMEASURED, new)
 
     def _keep_one_twin(self, new: _Entry, old: _Entry) -> None:

@@ -4,13 +4,14 @@ A folder's record has the defaults that its runs used. The importer knows those 
 """
 
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
 import msgspec
 from msgspec.structs import replace
 
+from actors.services.kv_filling import starts_empty
 from experiments.storage import store
 from experiments.storage.importer.revisions import Revision
 from experiments.storage.importer.suites import former_defaults, split_revision
@@ -19,17 +20,27 @@ from experiments.storage.table_files import ResultsError
 from experiments.suite import Suite, default_settings, parse
 from experiments.suite.defaults import defaults_with
 from experiments.suite.parsing import RUNS_MAX
-from experiments.suite.run_config import Value
+from experiments.suite.run_config import RunConfig, Value, has_peak
 
 
-def restate(path: Path, text: str, document: dict[str, Any]) -> dict[str, Any]:
-    """Return the document of any suite file, for `load_suite`. Raise InputError."""
+def restate(
+    path: Path, text: str, document: dict[str, Any], *, has_new_load: bool = False
+) -> dict[str, Any]:
+    """Return the document of any suite file, for `load_suite`. Raise InputError.
+
+    With `has_new_load`, the caller replaces the suite's load, so its former clients are left out.
+    """
     document, revision = split_revision(text, document)
-    changed = _changed_defaults(read_record(path.parent) if path.name == store.SUITE_FILE else None)
-    if not (revision or changed):
+    is_in_folder = path.name == store.SUITE_FILE
+    record = read_record(path.parent) if is_in_folder else None
+    # The first release marked its suite in no way, so only its runs tell that it is stored.
+    if not (revision or record or (is_in_folder and path.with_name(store.RUNS_FILE).is_file())):
         return document
-    restated = _restated(parse(document), revision, changed)
-    return document | {"base": restated.base, "axes": restated.axes, "cases": restated.cases}
+    suite = _restated(parse(document), revision, _changed_defaults(record))
+    if "chosen" not in document:
+        suite = _as_it_ran(suite, states_clients=not has_new_load)
+    restated = {"base": suite.base, "axes": suite.axes, "cases": suite.cases}
+    return document | restated | ({"repeats": suite.repeats} if suite.repeats else {})
 
 
 def suite_to_rerun(folder: Path) -> Suite:
@@ -37,9 +48,34 @@ def suite_to_rerun(folder: Path) -> Suite:
     document, revision = store.read_suite_file(folder)
     changed = _changed_defaults(read_record(folder))
     try:
-        return _restated(msgspec.convert(document, Suite), revision, changed)
+        suite = _restated(msgspec.convert(document, Suite), revision, changed)
+        return suite if suite.chosen else _as_it_ran(suite)
     except (TypeError, AttributeError, KeyError) as error:  # Its values may have any type.
         raise ResultsError(f"{folder / store.SUITE_FILE}: has an invalid setting") from error
+
+
+def _as_it_ran(suite: Suite, *, states_clients: bool = True) -> Suite:
+    """Return a suite that ran as it was stated, with each value that Paxoscope would now choose."""
+    if suite.is_tuned or suite.point_count > RUNS_MAX:
+        return suite
+    usual, unchosen, is_on_ray = RunConfig(), [], False
+    for point, given in replace(suite, survey=None).described():
+        is_closed_loop = not (point.arrival_rate_rps or suite.is_searched(point))
+        is_chosen = {
+            "clients": is_closed_loop and states_clients and has_peak(point),
+            "requests_per_frame_max": point.has_real_hosts,
+            "soft_quota_cores": point.has_real_hosts and not suite.fills_cpu,
+            "cores_per_host": point.has_real_hosts and not suite.load,
+            "lagging_replicas": point.has_real_hosts and not suite.load,
+            "batch_bytes_max": point.has_real_hosts and not suite.is_searched(point),
+            "kv_start": starts_empty(point),
+            "client_timeout_ms": bool(point.faults),
+            "duration_s": bool(point.faults),
+        }
+        keys = (key for key in is_chosen if is_chosen[key] and key not in given)
+        unchosen.append((point.case, {key: getattr(usual, key) for key in keys}))
+        is_on_ray |= point.backend != "simulation"
+    return _with_added(replace(suite, repeats=suite.repeats or int(is_on_ray)), unchosen)
 
 
 def _changed_defaults(record: Record | None) -> dict[str, Value]:
@@ -52,13 +88,21 @@ def _changed_defaults(record: Record | None) -> dict[str, Value]:
 
 
 def _restated(suite: Suite, revision: Revision | None, changed: Mapping[str, Value]) -> Suite:
-    """Add the former defaults to each case. One whose value differs within a case is left out."""
+    """Add the former defaults to each case."""
     if not (revision or changed) or suite.point_count > RUNS_MAX:
         return suite
-    by_case: defaultdict[str, list[dict[str, Value]]] = defaultdict(list)
+    of_points = []
     for case, given in suite.given():
         former = former_defaults(revision, given) if revision else {}
-        by_case[case].append(_unless_given(changed, given) | former)
+        of_points.append((case, _unless_given(changed, given) | former))
+    return _with_added(suite, of_points)
+
+
+def _with_added(suite: Suite, of_points: Iterable[tuple[str, dict[str, Value]]]) -> Suite:
+    """Add each point's settings to its case. One whose value differs within a case is left out."""
+    by_case: defaultdict[str, list[dict[str, Value]]] = defaultdict(list)
+    for case, settings in of_points:
+        by_case[case].append(settings)
     added = {
         case: dict(each for each in first.items() if all(each in other.items() for other in others))
         for case, (first, *others) in by_case.items()

@@ -87,6 +87,7 @@ class Progress(Struct, frozen=True, kw_only=True):
     """The result folder of the suite that is running, relative to the folder of this file."""
     runs: int
     ended: int
+    """It includes the runs that earlier commands have stored."""
     uncounted: int = 0
     """The number of ended trials and corrections, which are in neither `runs` nor `ended`."""
     failed: int
@@ -105,8 +106,13 @@ class Progress(Struct, frozen=True, kw_only=True):
 
     @property
     def stored(self) -> int:
-        """The number of results that the command has written."""
+        """A number that grows with each result that the command writes."""
         return self.ended + self.uncounted
+
+    @property
+    def is_only_correcting(self) -> bool:
+        """Whether all runs have a result, and only corrections of their settings are left."""
+        return 0 < self.runs <= self.ended and (self.run is not None or self.remaining_s > 0)
 
     @property
     def title(self) -> str:

@@ -10,6 +10,9 @@ import msgspec
 from actors.notation.text_files import SIDE_FILE
 from experiments.storage.table_files import ResultsError, reading
 
+ADVICE_FILE = "advice.json"
+"""The recommendation that `paxoscope advise` stores beside its runs."""
+
 T = TypeVar("T")
 
 

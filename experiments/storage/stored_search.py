@@ -16,6 +16,7 @@ from experiments.schema.rows import Run, cell
 from experiments.schema.validity import OK
 from experiments.storage.answers import Answers, Attempt
 from experiments.suite import Suite, run_of
+from experiments.suite.fitted import asked_values
 from experiments.suite.run_config import RunConfig, RunLength
 
 
@@ -93,6 +94,7 @@ class StoredSearch:
         The id decides, because it also covers what a question leaves out, such as the seed.
         """
         keys = {*asked.tuned.split(), LOAD_SETTINGS.get(asked.peak_role, "peak_role")}
+        keys |= {"fitted", *asked_values(row["fitted"])}
         chosen = {key: cell(row, key) for key in keys.difference(row["planned"].split())}
         for dilation in sorted(self._dilations):
             config = replace(asked, **chosen, planned=row["planned"], dilation=dilation)

@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING
 from experiments.on_demand import exports_of
 
 if TYPE_CHECKING:
+    from actors.notation.spelling import parse_number
     from experiments.suite.defaults import default_settings
     from experiments.suite.definition import AUTO, MAIN_MEASURES, PERCENTILE_COLUMNS, Suite
     from experiments.suite.derived import derived_defaults
@@ -32,6 +33,7 @@ if TYPE_CHECKING:
         RunConfig,
         config_of,
         one_of,
+        setting_unit,
     )
 else:
     __getattr__, __dir__ = exports_of(__name__)

@@ -15,9 +15,14 @@ import tomli_w
 from msgspec.structs import replace
 
 from actors.cluster.links import Link
+from actors.faults import schedule
 from actors.notation.text_files import STORED_SUITE
+from actors.protocols.config import CLIENTS_MAX
+from actors.runtime.metrics import end_of_bin_s
+from actors.services.kv_filling import starts_empty
 from actors.systems.registry import find_protocol, is_system
 from experiments.suite.derived import DERIVED, FOLLOWERS, SOURCES, derived_defaults, followers_of
+from experiments.suite.fitted import fit
 from experiments.suite.links import with_tied_downlink
 from experiments.suite.run_config import (
     PLANNABLE,
@@ -29,8 +34,15 @@ from experiments.suite.run_config import (
     conflicts,
     digest_own_files,
     implied,
+    in_range,
 )
 from experiments.suite.toml_text import read_toml
+
+_RECOVERY_TIMEOUTS = 2
+"""A failover may take this many election timeouts, since the first election may fail."""
+
+_RECOVERED_S = 2.0
+"""A run with faults goes on for this long after its last failover, to show the recovery."""
 
 AUTO = "auto"
 """In place of a value: the default, or what the planner or the search for the peak chooses."""
@@ -87,8 +99,50 @@ def with_soft_quota(config: RunConfig, cores: float) -> RunConfig:
     return limited if config.has_real_hosts and not any(conflicts(limited)) else config
 
 
+def _covering_faults(config: RunConfig) -> RunConfig:
+    """Return a point whose duration covers its fault schedule, and the recovery after it."""
+    last_s = time_s = 0.0
+    for event in schedule.parse(config.faults):
+        time_s = time_s * event.follows + (event.until_s or event.time_s)
+        last_s = max(last_s, time_s)
+    needed_s = last_s + _RECOVERY_TIMEOUTS * config.suspect_timeout_ms / 1e3 + _RECOVERED_S
+    duration_s = in_range("duration_s", end_of_bin_s(max(needed_s, config.duration_s)))
+    return fit(config, {"duration_s": duration_s})
+
+
+QuotaRule = Literal["", "share", "fill"]
+"""How a survey chooses a soft quota: not at all, as a share of the cores, or for `fills_cpu`."""
+
+
+class Chosen(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
+    """What Paxoscope has chosen for a whole suite, because the user left it open."""
+
+    load: bool = False
+    """Whether it has set `load = "auto"`, which then measures no curves."""
+    clients: Annotated[int, msgspec.Meta(ge=0, le=CLIENTS_MAX)] = 0
+    """The number of closed-loop clients, if the usual one would make the queues too long."""
+    repeats: Annotated[int, msgspec.Meta(ge=0, le=1000)] = 0
+    frames: bool = False
+    """Whether the clients of unmodelled hosts send each request in a frame of its own."""
+    cpus: bool = False
+    """Whether unmodelled hosts get a core each, or else equal soft quotas."""
+    store: bool = False
+    """Whether the clients first fill a key-value store that would begin empty."""
+
+    @property
+    def settings(self) -> list[str]:
+        """The settings of runs that these choices decide."""
+        is_chosen = {
+            "clients": self.load or self.clients,
+            "requests_per_frame_max": self.frames,
+            "soft_quota_cores": self.cpus,
+            "kv_start": self.store,
+        }
+        return [key for key in is_chosen if is_chosen[key]]
+
+
 class Survey(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
-    """What the nodes allowed when a search began on unmodelled hosts."""
+    """What the nodes allowed when a sweep began on unmodelled hosts."""
 
     can_pin: bool
     """Whether each host can have a physical core of its own, with one left for the clients."""
@@ -97,13 +151,16 @@ class Survey(msgspec.Struct, frozen=True, forbid_unknown_fields=True, omit_defau
     link_mbit_s: Annotated[float, msgspec.Meta(ge=0)] = 0.0
     """The lowest rate of a host's link, as measured or else as its node states; 0 = unknown."""
     soft_quota_cores: Annotated[float, msgspec.Meta(ge=0)] = 0.0
-    """The quota that `fills_cpu` gives to hosts; 0 = none."""
+    """The quota that hosts get by the `quota_rule`; 0 = none."""
     request_bytes: Annotated[int, msgspec.Meta(ge=0)] = 0
     """The request size that `fills_link` uses; 0 = unknown."""
     failure: str = ""
     """Why the nodes or their links could not be surveyed."""
     links: tuple[Link, ...] = ()
     """The measured links of the largest run's nodes. One machine has none."""
+    hosts: Annotated[int, msgspec.Meta(ge=0)] = 0
+    """The hosts of the largest run. The survey does not hold for more."""
+    quota_rule: QuotaRule = ""
 
 
 class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -116,11 +173,11 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     subject: str = ""
     """The varied setting that the table compares; by default the first. Affects only display."""
     measure: str = ""
-    """The metric that the table compares, such as `latency_ms_p99`. Affects only display."""
+    """The metric that the table compares, such as `latency_ms_p99`."""
     percentile: str = "p99"
-    """The latency percentile shown beside the median. Affects only display."""
-    repeats: int = 1
-    """The number of runs per point."""
+    """The latency percentile shown beside the median. Runs last long enough to measure it."""
+    repeats: int = 0
+    """The number of runs per point. If left out, 3 on Ray and 1 in the simulator."""
     precision: float = 0.0
     """Target half-width of a point's 95% intervals, in percent of its medians; 0 = no target."""
     repeats_max: int = 30
@@ -137,12 +194,16 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     """With `load = "auto"`, compare the highest request rates within this p99; 0 = the peaks."""
     fills_link: bool = False
     """With `load = "auto"`, whether a missing `request_bytes` is sized to fill the nodes' links."""
-    fills_cpu: bool = False
-    """With `load = "auto"`, whether hosts get a soft quota if their CPUs need it to saturate."""
+    fills_cpu: bool | None = None
+    """If true, the soft quota is lowered until no link fills. If false, hosts get no quota."""
+    preferred_quota_cores: float = 0.0
+    """The soft quota that hosts get if the machine allows it, such as a parent's; 0 = choose."""
     p99_ms_max: float = math.inf
     """The highest p99 latency that `paxoscope tune` accepts."""
     survey: Survey | None = None
     """What the nodes allowed. Paxoscope keeps it in the folder's record; leave it out."""
+    chosen: Chosen | None = None
+    """What Paxoscope has chosen for the keys that were left open. It writes this; leave it out."""
     base: dict[str, Value] = {}
     """The settings of all runs."""
     axes: dict[str, list[Value]] = {}
@@ -185,9 +246,19 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         return {}
 
     @property
+    def quota_rule(self) -> QuotaRule:
+        """How its survey chooses the soft quota of the hosts that leave it open."""
+        return "fill" if self.fills_cpu else "share" if self.chosen and self.chosen.cpus else ""
+
+    @property
     def quota_cores(self) -> float:
-        """The default of `soft_quota_cores`, which its survey has chosen for `fills_cpu`."""
-        return self.survey.soft_quota_cores if self.survey and self.fills_cpu else 0.0
+        """The default of `soft_quota_cores`, which its survey has chosen."""
+        return self.survey.soft_quota_cores if self.survey and self.quota_rule else 0.0
+
+    def as_asked(self) -> Self:
+        """Return the suite without what Paxoscope has `chosen` for it."""
+        has_chosen_load = self.chosen and self.chosen.load
+        return replace(self, chosen=None, load="" if has_chosen_load else self.load)
 
     def values_of(self, key: str, case: str = "") -> list[Value]:
         """Return the values that the suite gives a setting in a case; none for the default."""
@@ -211,9 +282,14 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         return Path("results") / self.name
 
     @property
+    def repeats_min(self) -> int:
+        """The number of runs per point, to which only a `precision` adds."""
+        return self.repeats or (self.chosen and self.chosen.repeats) or 1
+
+    @property
     def runs_per_point(self) -> int:
         """The maximum number of runs per point."""
-        return max(self.repeats, self.repeats_max) if self.precision else self.repeats
+        return max(self.repeats_min, self.repeats_max) if self.precision else self.repeats_min
 
     @property
     def point_count(self) -> int:
@@ -266,19 +342,32 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         # A name such as a `profile` implies other settings. Those that are given take precedence.
         stated = with_tied_downlink(implied(settings) | settings | {"case": case})
         config = _with_derived_defaults(msgspec.convert(stated, RunConfig), DERIVED - stated.keys())
-        if self.quota_cores and "soft_quota_cores" not in stated:
-            config = with_soft_quota(config, self.quota_cores)
-
+        config = self._with_chosen(config, stated.keys())
+        if config.faults and "duration_s" not in stated:
+            config = _covering_faults(config)
         if "run_length" not in settings:
             config = replace(config, run_length=self._default_run_length(config, settings))
-        if not self._is_searched(config):
+        if not self.is_searched(config):
             has_pool = config.arrival_rate_rps and not is_system(config.protocol)
             keys = [key for key in PLANNABLE if has_pool or key != "clients"]
             config = replace(config, planned=" ".join(key for key in keys if key not in settings))
 
         return config
 
-    def _is_searched(self, config: RunConfig) -> bool:
+    def _with_chosen(self, config: RunConfig, stated: Collection[str]) -> RunConfig:
+        """Return a point with what Paxoscope has chosen for the whole suite."""
+        chosen = self.chosen or Chosen()
+        if chosen.clients and "clients" not in stated and not config.arrival_rate_rps:
+            config = replace(config, clients=chosen.clients)
+        if chosen.frames and "requests_per_frame_max" not in stated and config.has_real_hosts:
+            config = replace(config, requests_per_frame_max=1)
+        if chosen.store and "kv_start" not in stated and starts_empty(config):
+            config = replace(config, kv_start="filled")
+        if self.quota_cores and "soft_quota_cores" not in stated and not config.cores_per_host:
+            config = with_soft_quota(config, self.quota_cores)
+        return config
+
+    def is_searched(self, config: RunConfig) -> bool:
         """Return whether a search, rather than the planner, chooses what a point leaves unset."""
         return self.searches_peaks and not config.faults
 
@@ -287,7 +376,7 @@ class Suite(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         if not can_end_early(config) or 0 < self.precision < 100 * WINDOW_ERROR_MAX:
             return "fixed"
         has_length = "warmup_s" in given or "duration_s" in given
-        if config.backend == "simulation" and not (self._is_searched(config) or has_length):
+        if config.backend == "simulation" and not (self.is_searched(config) or has_length):
             return "until_steady"
         return "as_needed" if self.precision else "fixed"
 

@@ -98,7 +98,7 @@ def describe_run(suite: Suite, run: RunSpec) -> str:
         return point
     if suite.precision:  # The number of repeats is not known in advance.
         return f"{point} repeat {run.repeat + 1}"
-    return f"{point} repeat {run.repeat + 1} of {suite.repeats}"
+    return f"{point} repeat {run.repeat + 1} of {suite.repeats_min}"
 
 
 def describe_point(suite: Suite, point: RunConfig, *, with_choices: bool = False) -> str:

@@ -30,6 +30,7 @@ from experiments.suite.definition import (
     AUTO,
     MAIN_MEASURES,
     PERCENTILE_COLUMNS,
+    Chosen,
     Suite,
     Survey,
     without_keys,
@@ -149,6 +150,8 @@ def parse(document: dict[str, Any], overrides: Overrides | Sequence[str] = ()) -
     Each setting is checked by itself. Conflicts between settings are left to `load_suite`.
     """
     top_level = _read_top_level(document)
+    if (chosen := top_level.pop("chosen")) and chosen.load:  # The overrides may change the choice.
+        top_level["load"] = ""
     # `base` and `axes` are merged, because an override may turn one value into a list, or the
     # reverse. They are separated again once the overrides are applied.
     settings = top_level.pop("base") | top_level.pop("axes")
@@ -335,6 +338,8 @@ _TOP_LEVEL_KEYS: Mapping[str, _TopLevelKey] = {
     ),
     "fills_link": _TopLevelKey(bool, "true or false"),
     "fills_cpu": _TopLevelKey(bool, "true or false"),
+    "preferred_quota_cores": _TopLevelKey(Annotated[float, Meta(ge=0, le=1)], "from 0 to 1"),
+    "chosen": _TopLevelKey(Chosen | None, "left out, because Paxoscope writes it"),
     "survey": _TopLevelKey(Survey | None, "left out, because Paxoscope writes it"),
     "p99_ms_max": _TopLevelKey(Annotated[float, Meta(gt=0)], "a positive number"),
     "base": _TopLevelKey(dict[str, Any], "a table of settings"),
@@ -360,7 +365,10 @@ def _read_top_level(document: dict[str, Any]) -> dict[str, Any]:
     # override replaces it.
     defaults = asdict(Suite(name="any")) | {"name": ""}
     given = defaults | document
-    top_level = {key: check_top_level_value(key, given[key]) for key in _TOP_LEVEL_KEYS}
+    top_level = {
+        key: check_top_level_value(key, given[key]) if key in document else given[key]
+        for key in _TOP_LEVEL_KEYS
+    }
     for settings in (top_level["base"], top_level["axes"], *top_level["cases"].values()):
         if misplaced := settings.keys() & _TOP_LEVEL_KEYS.keys():
             raise InputError(f"{min(misplaced)}: belongs at the top of the file, above [base]")

@@ -167,6 +167,14 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
             description="windows and client pool that were chosen automatically; set by Paxoscope"
         ),
     ] = ""
+    fitted: Annotated[
+        str,
+        Label("Fitted settings"),
+        Meta(
+            description="open settings that were fitted to the load or the faults, each with the "
+            "value that it replaced; set by Paxoscope"
+        ),
+    ] = ""
     peak_role: Annotated[
         Literal["", "trial", "below", "at", "rate"],
         Label("Role in the peak search"),
@@ -205,7 +213,7 @@ class RunConfig(WorkloadConfig, frozen=True, kw_only=True, forbid_unknown_fields
 SYSTEM_SETTINGS = Config.__struct_fields__
 """The settings of hosts and protocols, as opposed to the load and the measurement."""
 
-SET_BY_PAXOSCOPE = ("own_files", "tuned", "planned", "peak_role")
+SET_BY_PAXOSCOPE = ("own_files", "tuned", "planned", "fitted", "peak_role")
 """Settings that identify a run, but that no user chooses."""
 
 WINDOWS = ("window", "dissemination_window")

@@ -57,6 +57,7 @@ if TYPE_CHECKING:
         hosts_of,
         where_clients_were,
     )
+    from experiments.text.missing_values import missing_caveats
     from experiments.text.names import Names
     from experiments.text.numbers import (
         OVERLOADED,

@@ -8,9 +8,11 @@ from experiments.analysis.comparison_table.answer_form import (
     Answer,
     Compared,
     Cost,
+    Crossover,
     Enough,
     Form,
     Lead,
+    Saturation,
     Speedup,
     price_of,
 )
@@ -18,6 +20,8 @@ from experiments.analysis.comparison_table.marks import Marking
 from experiments.analysis.comparison_table.table import REGION, ComparisonTable, Row
 from experiments.analysis.estimates.ratio import TIE, TIE_SHARE, Ratio, Verdict
 from experiments.schema import suite_order
+from experiments.schema.bottleneck import LOAD_CAUSES, Bottleneck
+from experiments.schema.bottleneck_names import describe_bottleneck
 from experiments.schema.measures import (
     DOWNTIME,
     DOWNTIME_PARTS,
@@ -32,12 +36,12 @@ from experiments.text.names import Names
 from experiments.text.numbers import (
     TIMES,
     both_values,
-    cell_text,
+    cell_words,
     format_ends,
-    marked,
     measure_name,
-    ratio_text,
+    ratio_words,
     times_text,
+    worded,
 )
 from experiments.text.setting_names import load_phrase, step_phrase
 from experiments.text.two_limits import quoted_limits_phrase
@@ -56,6 +60,8 @@ def answer_line(table: ComparisonTable, answer: Answer, change: str = "") -> str
             text = writer.lead(form)
         case Enough():
             text = writer.enough(form)
+        case Saturation():
+            text = writer.saturation(form)
         case Cost():
             text = writer.cost(form)
         case _:
@@ -63,7 +69,8 @@ def answer_line(table: ComparisonTable, answer: Answer, change: str = "") -> str
     if answer.alternative:
         text += writer.alternative(form, answer.alternative)
     openings = [writer.where(key, value) for key, value in answer.section.items()]
-    if table.is_folded and table.question.load not in answer.section:
+    is_at_load = table.question.load in answer.section or isinstance(form, Saturation)
+    if table.is_folded and not is_at_load:
         openings += writer.load(form)
     text = ", ".join([*openings, text])
     # A user's protocol keeps its lowercase first letter.
@@ -78,7 +85,7 @@ class _Writer:
         self._names = Names(table)
         self._marking = Marking(table)
         self._subject = table.question.subject
-        self._measure = table.question.measure
+        self._measure = table.quoted_measure
 
     def speedup(self, form: Speedup) -> str:
         (row, ratio), *others = form.ends
@@ -96,7 +103,14 @@ class _Writer:
             if self._is_change(self._subject):
                 place = self._side(end.settings[FOLDER])
             text += f", and {self._ratio(last)} {place}{_aside(self._evidence(last))}"
-        return text
+        return text + (self._crossover(form.crossover, ratio) if form.crossover else "")
+
+    def _crossover(self, crossover: Crossover, highest: Ratio) -> str:
+        is_ahead, since = highest.verdict is Verdict.BETTER, self._value(crossover.since)
+        if crossover.reversed_at is None:
+            return f", and {'leads' if is_ahead else 'trails'} from {since}"
+        change = "overtakes it" if is_ahead else "falls behind"
+        return f", and {change} between {self._again(crossover.reversed_at)} and {since}"
 
     def price(self, form: Speedup, prices: Sequence[Compared]) -> str:
         if not prices:
@@ -107,7 +121,7 @@ class _Writer:
         if len(prices) < len(form.ends):
             text += f" {self._at(row)}"
         if any(each.ratio.verdict is Verdict.INCONCLUSIVE for each in prices):
-            text += _aside(dict.fromkeys(both_values(each.ratio) for each in prices))
+            text += _aside([both_values(*(each.ratio for each in prices))])
         return text
 
     def alternative(self, form: Form, other: Compared) -> str:
@@ -136,10 +150,29 @@ class _Writer:
         best = "highest" if self._measure == THROUGHPUT else "lowest"
         cell = form.row.cell(self._measure)
         number = (
-            f"{cell_text(cell, self._marking.in_sentence(cell))} {MEASURES[self._measure].unit}"
+            f"{cell_words(cell, self._marking.in_sentence(cell))} {MEASURES[self._measure].unit}"
         )
         needs = f"{self._protocol(form.row)} needs only {self._value(form.row)}"
         return f"{needs} for its {best} {self._measure_name}, {number}"
+
+    def saturation(self, form: Saturation) -> str:
+        cell, is_computed, sustained_rps, overloaded_rps = form.capacity
+        number = cell_words(cell, self._marking.in_sentence(cell))
+        if is_computed:
+            number = f"about {number}"
+        text = f"{self._protocol(form.row)} has a capacity of {number} requests/s"
+        text += _aside(["computed" if is_computed else ""])
+        bottleneck = Bottleneck.of(cell.point)
+        if bottleneck.cause not in LOAD_CAUSES:
+            text += f", limited by {describe_bottleneck(cell.point)}"
+        elif not overloaded_rps:
+            return f"{text}: no load has saturated it"
+        if not overloaded_rps:
+            return text
+        overload = f"is overloaded at {format_three_digits(overloaded_rps)}"
+        if is_computed and sustained_rps:
+            return f"{text}: it sustains {format_three_digits(sustained_rps)}, and {overload}"
+        return f"{text}, and {overload}"
 
     def cost(self, form: Cost) -> str:
         row, ratio = form.changes[0]
@@ -171,7 +204,9 @@ class _Writer:
         quoted = [each.row for each in form.ends] if isinstance(form, Speedup) else rows
         has_loads = any(row.loads for row in rows)
         is_peak = has_loads or any(row.highest["tuned"] for row in rows)
-        if self._table.needs_equal_load(measure):
+        if self._table.quoted_measure != self._table.question.measure:
+            rows, otherwise = self._table.rows, "at the given loads"
+        elif self._table.needs_equal_load(measure):
             if not has_loads:
                 return []
             otherwise = "at their lowest loads"
@@ -196,15 +231,14 @@ class _Writer:
         return "before" if folder == suite_order.baseline_name(self._table.points) else "after"
 
     def _ratio(self, ratio: Ratio) -> str:
-        return ratio_text(ratio, self._marking.in_sentence(ratio))
+        return ratio_words(ratio, self._marking.in_sentence(ratio))
 
     def _difference(self, ratio: Ratio, *, has_sign: bool) -> str:
         """Return how far a number exceeds its base. A bound on the ratio carries over."""
         sign = "\N{MINUS SIGN}" if ratio.difference < 0 else "+"
         digits = format_three_digits(abs(ratio.difference))
-        number = f"{ratio.times.tilde}{sign if has_sign else ''}{digits}"
-        mark = self._marking.in_sentence(ratio).replace(TIE, "")
-        return marked(f"{number} {MEASURES[ratio.cell.measure].unit}", mark)
+        number = f"{sign if has_sign else ''}{digits} {MEASURES[ratio.cell.measure].unit}"
+        return worded(number, ratio.times, self._marking.in_sentence(ratio).replace(TIE, ""))
 
     @property
     def _measure_name(self) -> str:
@@ -267,6 +301,6 @@ def _downtime_parts(row: Row, marking: Marking) -> str:
         own, base = row.cell(measure), row.baseline.cell(measure)
         if not (own.has_number and base.has_number):
             return ""
-        times = (cell_text(each, marking.in_sentence(each)) for each in (own, base))
+        times = (cell_words(each, marking.in_sentence(each)) for each in (own, base))
         parts.append(f"{measure_name(measure)} {' vs. '.join(times)} s")
     return ", ".join(parts)

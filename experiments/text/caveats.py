@@ -24,7 +24,7 @@ from experiments.analysis.curves.light_load import BUSY_SHARE
 from experiments.analysis.estimates.cell import Cell
 from experiments.analysis.estimates.estimate import AT_LEAST
 from experiments.analysis.estimates.precision import REPEATS_MIN
-from experiments.analysis.estimates.ratio import TIE_SHARE
+from experiments.analysis.estimates.ratio import TIE_SHARE, mixes_quotas
 from experiments.analysis.sweep import Sweep
 from experiments.analysis.warnings.fixes import Fix, PeakSearch, two_digits
 from experiments.analysis.warnings.hardware_rules import MIXED_HARDWARE
@@ -124,7 +124,7 @@ def sweep_caveats(sweep: Sweep, table: ComparisonTable) -> list[Caveat]:
         caveat = _of_warning(summary, names_points=is_partial)
         extent = f" in {summary.runs:,} of {total:,} runs" if is_partial else ""
         caveats.append(caveat._replace(label=caveat.label + extent))
-    return [*_of_two_limits(table), *caveats]
+    return [*_of_two_limits(table), *_of_mixed_quotas(table), *caveats]
 
 
 def _of_two_limits(table: ComparisonTable) -> list[Caveat]:
@@ -138,6 +138,18 @@ def _of_two_limits(table: ComparisonTable) -> list[Caveat]:
     )
     fix = Fix("Rerun the baseline", {"p99_limit_ms": f"{current_ms:g}"})
     return [Caveat("different p99 limits", detail, fix)]
+
+
+def _of_mixed_quotas(table: ComparisonTable) -> list[Caveat]:
+    """Return a caveat if rows lack a ratio because only one of them had a soft quota."""
+    is_mixed = any(
+        mixes_quotas(row.cell(measure).point, other.cell(measure).point)
+        for row in table.rows
+        for other in filter(None, (row.baseline, row.origin))
+        for measure in (table.question.measure, MEDIAN)
+    )
+    detail = "A CPU quota changes the hosts, so runs with and without one share no ratio."
+    return [Caveat("with and without a quota", detail)] if is_mixed else []
 
 
 def marked_caveats(

@@ -8,9 +8,10 @@ from experiments.analysis.comparison_table.table import ComparisonTable, Row
 from experiments.analysis.curves.curve import is_sustained
 from experiments.analysis.curves.median_lead import MedianLead
 from experiments.schema.measures import MEASURES, MEDIAN, THROUGHPUT
-from experiments.schema.suite_order import named_by_suite
+from experiments.schema.points import FOLDER
+from experiments.schema.suite_order import baseline_name, named_by_suite
 from experiments.text.names import Names
-from experiments.text.numbers import cell_text, measure_name
+from experiments.text.numbers import cell_words, measure_name
 
 
 def limit_phrase(limit_ms: float) -> str:
@@ -22,11 +23,11 @@ def curve_sentences(table: ComparisonTable, answer: Answer | None) -> Iterator[s
     """Yield who has no reading at the operating point, who has the lower median, and who ties."""
     for limit_ms in sorted({row.p99_limit_ms for row in table.rows}):
         yield from _missed_limit(table, limit_ms)
-    if not (table.keys or table.operating_point.is_peak):
+    if _has_only_curves(table) and not table.operating_point.is_peak:
         if answer is None and not any(row.misses_limit for row in table.rows):
             yield from _readings(table)
         yield from _without_reading(table)
-    if not table.has_rates:
+    if not table.has_rates or table.machine_bound:
         return
     if answer and isinstance(answer.form, Speedup):
         row = answer.form.ends[-1].row
@@ -41,6 +42,17 @@ def curve_sentences(table: ComparisonTable, answer: Answer | None) -> Iterator[s
     if rivals := tied_rivals(table, row):
         tied = listed(name(each.contender) for each in (row, *rivals))
         yield f"{tied} tie in {measure_name(table.question.measure)}."
+
+
+def _has_only_curves(table: ComparisonTable) -> bool:
+    """Return whether only the protocol varies, in a sweep and in its baseline, if it has one."""
+    return not table.keys or (table.keys == [FOLDER] and bool(baseline_name(table.points)))
+
+
+def _curve_name(table: ComparisonTable, row: Row) -> str:
+    name = Names(table).contender(row.contender)
+    is_baseline = FOLDER in row.settings and row.settings[FOLDER] == baseline_name(table.points)
+    return f"{name} (baseline)" if is_baseline else name
 
 
 def _lower_median(table: ComparisonTable, row: Row) -> Iterator[str]:
@@ -112,7 +124,7 @@ def _readings(table: ComparisonTable) -> Iterator[str]:
     where = f"{rate_rps:,g} requests/s" if rate_rps else limit_phrase(limit_ms)
     verb = "reaches" if measure == THROUGHPUT else f"has a {measure_name(measure)} of"
     values = [
-        f"{Names(table).contender(row.contender)} {verb} {cell_text(cell)} {MEASURES[measure].unit}"
+        f"{_curve_name(table, row)} {verb} {cell_words(cell)} {MEASURES[measure].unit}"
         for row in table.rows
         if (cell := row.cell(measure)).has_number and is_sustained(cell.point)
     ]
@@ -126,7 +138,7 @@ def _without_reading(table: ComparisonTable) -> Iterator[str]:
     for row in table.rows if rate_rps else ():
         if row.reference is None:
             continue
-        name, rate = Names(table).contender(row.contender), f"{rate_rps:,g} requests/s"
+        name, rate = _curve_name(table, row), f"{rate_rps:,g} requests/s"
         median, peak = row.cell(MEDIAN), row.peak.estimate
         is_measured = any(point is row.reference for point in row.curve.points)
         if median.estimate.is_overloaded and peak.bound == "exact" and rate_rps > peak.value:
@@ -152,4 +164,4 @@ def _missed_limit(table: ComparisonTable, limit_ms: float) -> Iterator[str]:
         yield f"No measured rate meets {limit_phrase(limit_ms)} for {listed(missed)}."
         for row in table.rows if not table.keys else ():
             if (cell := row.cell(THROUGHPUT)).has_number:
-                yield f"{names.contender(row.contender)} reaches {cell_text(cell)} requests/s."
+                yield f"{names.contender(row.contender)} reaches {cell_words(cell)} requests/s."

@@ -15,6 +15,7 @@ from experiments.text.caveats import sweep_caveats
 from experiments.text.change_phrase import change_phrase
 from experiments.text.curve_sentences import curve_sentences
 from experiments.text.map_texts import MapTexts
+from experiments.text.saturation_sentences import saturation_sentences
 from experiments.text.tags import Tag
 
 WORDS_MAX = 35
@@ -54,7 +55,13 @@ def headline_of(sweep: Sweep, table: ComparisonTable | None) -> Headline:
         if each.are_all
     )
     found = answer(table)
-    line = joined(real_peaks.missed_bottleneck(table), _answer_line(sweep, table, found), *idle)
+    line = _answer_line(sweep, table, found)
+    line = joined(
+        real_peaks.missed_bottleneck(table),
+        line,
+        *saturation_sentences(table, found, has_line=bool(line)),
+        *idle,
+    )
     conditions = tags.conditions(table.points)
     needed = [title, line, *(tag.text for tag in about_runs)]
     shown = len(conditions)

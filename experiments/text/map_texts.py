@@ -11,7 +11,13 @@ from experiments.analysis.estimates.ratio import Ratio, Verdict
 from experiments.schema.measures import THROUGHPUT
 from experiments.text.curve_sentences import limit_phrase
 from experiments.text.names import Names
-from experiments.text.numbers import both_values, measure_heading, ratio_text
+from experiments.text.numbers import (
+    both_values,
+    measure_heading,
+    measure_name,
+    ratio_text,
+    ratio_words,
+)
 from experiments.text.setting_names import load_phrase
 
 
@@ -28,7 +34,9 @@ class MapTexts:
         gain, cells = answer.gain, len(self._map.cells)
         challenger = self.names.in_sentence(gain.highest.row.contender)
         baseline = self.names.in_sentence(self._map.baseline)
-        text = f"{challenger} reaches {self._gain(gain)} the throughput of {baseline}"
+        measure = self._map.table.quoted_measure
+        verb = "reaches" if measure == THROUGHPUT else "has"
+        text = f"{challenger} {verb} {self._gain(gain)} the {measure_name(measure)} of {baseline}"
         text = joined(text, self._load(THROUGHPUT)) + self._price(answer)
         if gain.cells < cells:
             return f"In {gain.cells:,} of {cells:,} combinations, {text}."
@@ -51,9 +59,12 @@ class MapTexts:
         """Return a ratio with its mark, unless a tag states that."""
         return ratio_text(ratio, self._marking.in_sentence(ratio))
 
+    def _words(self, ratio: Ratio) -> str:
+        return ratio_words(ratio, self._marking.in_sentence(ratio))
+
     def _gain(self, gain: RatioRange) -> str:
         low, high = (
-            f"{self.ratio(ratio)} ({self._place(row, ratio)})"
+            f"{self._words(ratio)} ({self._place(row, ratio)})"
             for row, ratio in (gain.lowest, gain.highest)
         )
         if gain.cells == 1:
@@ -64,7 +75,7 @@ class MapTexts:
     def _place(self, row: Row, ratio: Ratio) -> str:
         """Return the cell of an end of a range and, if that is inconclusive, both of its values."""
         cell = self.cell(row.settings)
-        return f"{cell}: {both_values(ratio)}" if ratio.verdict is Verdict.INCONCLUSIVE else cell
+        return f"{cell}; {both_values(ratio)}" if ratio.verdict is Verdict.INCONCLUSIVE else cell
 
     def _price(self, answer: MapAnswer) -> str:
         if (price := answer.price) is None:
@@ -77,7 +88,7 @@ class MapTexts:
     def _ends(self, ratios: RatioRange) -> list[str]:
         """Return both ends of a range, or one if they look alike."""
         ends = ratios.lowest, ratios.highest
-        return list(dict.fromkeys(self.ratio(each.ratio) for each in ends))
+        return list(dict.fromkeys(self._words(each.ratio) for each in ends))
 
     def _load(self, measure: str) -> str:
         """Return the load at which a measure is compared, or "" for peaks."""

@@ -17,7 +17,7 @@ from actors.notation.formatting import (
 from experiments.analysis.comparison_table.marks import most_serious
 from experiments.analysis.estimates.cell import Cell
 from experiments.analysis.estimates.estimate import AT_LEAST, AT_MOST, BOUND_MARKS, Estimate
-from experiments.analysis.estimates.ratio import TIE, TIE_SHARE, Ratio, compare
+from experiments.analysis.estimates.ratio import INCONCLUSIVE, TIE, TIE_SHARE, Ratio, compare
 from experiments.analysis.estimates.spread import Spread, over_repeats
 from experiments.schema.bottleneck import Bound
 from experiments.schema.measures import MEASURES
@@ -185,6 +185,8 @@ def number_text(estimate: Estimate, mark: str | None = None) -> str:
 
 def cell_text(cell: Cell, mark: str | None = None) -> str:
     """Return a number without its unit and interval. The default mark is its most serious one."""
+    if missing := cell.repeats_without_value:
+        return f"none in {missing} of {cell.point['repeats']}"
     if mark is None:
         mark = most_serious(cell.marks) if cell.has_number else ""
     return (
@@ -226,15 +228,47 @@ def spread_text(spread: Spread, measure: str) -> str:
     return text
 
 
-def both_values(ratio: Ratio) -> str:
-    """Return a ratio's numbers, such as "345 vs. 144 requests/s". Bounds keep their sign."""
-    own, base = (cell_text(each, each.estimate.mark) for each in (ratio.cell, ratio.base))
-    return f"{own} vs. {base} {MEASURES[ratio.cell.measure].unit}"
-
-
 def ratio_with_interval(ratio: Ratio) -> str:
     """Return the `ratio_text`, and its interval if it is no bound."""
     times = ratio.times
     is_exact = ratio.has_number and times.bound == "exact" and math.isfinite(times.high)
     ends = format_ends(times.low, times.high, times_text, _DASH) if is_exact else ""
     return joined(ratio_text(ratio), ends and f"({ends})")
+
+
+# --- In the answer line -------------------------------------------------------------------------
+
+
+def worded(number: str, estimate: Estimate, mark: str) -> str:
+    """Return a number for a sentence, in which a word takes the place of a table's mark."""
+    if estimate.bound in _ROUNDINGS:
+        return _QUALIFIERS[estimate.bound].format(number)
+    return f"about {number}" if mark or estimate.is_interpolated else number
+
+
+def cell_words(cell: Cell, mark: str | None = None) -> str:
+    """Return the `cell_text` for a sentence, such as "at least 6,140"."""
+    if cell.estimate.is_overloaded:
+        return OVERLOADED
+    mark = most_serious(cell.marks) if mark is None else mark
+    return worded(format_three_digits(cell.estimate.value), cell.estimate, mark)
+
+
+def ratio_words(ratio: Ratio, mark: str | None = None) -> str:
+    """Return the `ratio_text` for a sentence. An inconclusive ratio also needs `both_values`."""
+    mark = most_serious(ratio.marks) if mark is None else mark
+    # A difference that may be noise is no bound on the true ratio.
+    times = ratio.times._replace(bound="exact") if mark == INCONCLUSIVE else ratio.times
+    return worded(times_text(times.value, times.bound) + TIMES, times, mark)
+
+
+def both_values(*ratios: Ratio) -> str:
+    """Return the numbers behind ratios, such as "inconclusive: 345 vs. 144 requests/s"."""
+    pairs = (
+        f"{cell_words(each.cell, '')} vs. {cell_words(each.base, '')} "
+        f"{MEASURES[each.cell.measure].unit}"
+        for each in ratios
+    )
+    text = "; ".join(dict.fromkeys(pairs))
+    is_open = any(INCONCLUSIVE in each.marks for each in ratios)
+    return f"inconclusive: {text}" if is_open else text

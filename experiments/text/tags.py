@@ -12,7 +12,7 @@ from actors.protocols.config import CPU_COSTS
 from experiments.analysis.comparison_table.table import ComparisonTable
 from experiments.analysis.estimates.ratio import TIE_SHARE
 from experiments.analysis.last_suite import last_survey
-from experiments.analysis.real_cores import CoreKind, cores_by_kind
+from experiments.analysis.real_cores import CoreKind, cores_by_kind, has_lifted_quota
 from experiments.analysis.regions import place_in_regions
 from experiments.analysis.sweep import Sweep
 from experiments.analysis.variation import executes_on_all_cores
@@ -238,6 +238,7 @@ def _real_limits(runs: pd.DataFrame) -> Iterator[str]:
 
 
 def _real_cores(runs: pd.DataFrame) -> Iterator[str]:
+    runs = runs[~has_lifted_quota(runs)]
     for kind, cores in cores_by_kind(runs).items():
         amount = listed((f"{each:g}" for each in sorted(cores.unique())), "or")
         text = _CORES[kind].format(amount, "core" if amount == "1" else "cores")

@@ -37,6 +37,7 @@ from experiments.text.caveats import (
     sweep_caveats,
 )
 from experiments.text.curve_sentences import limit_phrase
+from experiments.text.missing_values import missing_caveats
 from experiments.text.names import Names, RatioOf
 from experiments.text.setting_names import load_phrase
 from experiments.text.two_limits import own_limit_phrases
@@ -155,6 +156,7 @@ def text_table_of(
 
     marks = [column.marks for column in columns if column.marks]
     marked = [*marked_caveats(sweep, table, rows, marks), *queueing_caveats(table)]
+    marked += missing_caveats(table, rows)
     loads = [each for row in rows for each in row.loads]
     of_loads = marked_caveats(sweep, table, loads, marks, stated=marked)
     texts = [text_row(row, above) for row, above in zip(rows, [None, *rows], strict=False)]
@@ -205,7 +207,8 @@ class _Columns:
         yield Column(Text("Protocol"), "protocol", self._protocol)
         of_main = [self._measure(main, "main"), *self._ratios(main)]
         for measure in _AFTER_FAULTS if main == DOWNTIME else ():
-            if any(row.cell(measure).estimate.value >= 0 for row in rows):
+            cells = (row.cell(measure) for row in rows)
+            if any(each.has_number or each.repeats_without_value for each in cells):
                 role: Role = "part" if measure in DOWNTIME_PARTS else "detail"
                 of_main.append(self._measure(measure, role))
         at_peak, at_reference = [*self._peak_columns()], [*self._latency_columns()]
@@ -229,7 +232,7 @@ class _Columns:
         if self._has_loads or has_own_loads or any(row.highest["tuned"] for row in rows):
             yield Column(Text("Load"), "load", self._load)
         if main != DOWNTIME and any(row.bottleneck.cause for row in rows):
-            yield Column(Text("Bottleneck"), "limit", _bottleneck)
+            yield Column(Text("Bottleneck"), "limit", bottleneck_text)
 
     def _latency_columns(self) -> Iterator[Column]:
         """Yield the median and the percentile, except for the main measure."""
@@ -346,7 +349,7 @@ def _grouped(groups: Mapping[str, Sequence[Column]]) -> Iterator[Column]:
     return (column._replace(group=name) for name, columns in groups.items() for column in columns)
 
 
-def _bottleneck(row: Row) -> Text:
+def bottleneck_text(row: Row) -> Text:
     """Return a row's bottleneck and, unless that is a resource, the highest utilization."""
     if row.misses_limit:
         return Text("p99 above the limit", point=row.highest)

@@ -66,12 +66,10 @@ def test_the_counters_of_a_sample_agree_with_psutil(
     )
 
 
-def _pretend_cores(
-    folder: Path, monkeypatch: pytest.MonkeyPatch, cores: list[tuple[int, int | None]]
-) -> None:
-    """Make up physical cores, each with its number of threads and its capacity."""
+def _pretend_cores(folder: Path, monkeypatch: pytest.MonkeyPatch, cores: list[tuple]) -> None:
+    """Make up physical cores, each with its number of threads, its capacity and its top MHz."""
     count = 0
-    for threads, capacity in cores:
+    for threads, capacity, *top_mhz in cores:
         siblings = range(count, count := count + threads)
         for number in siblings:
             about = folder / f"devices/system/cpu/cpu{number}"
@@ -79,6 +77,9 @@ def _pretend_cores(
             (about / "topology/thread_siblings_list").write_text(",".join(map(str, siblings)))
             if capacity:
                 (about / "cpu_capacity").write_text(f"{capacity}\n")
+            for mhz in top_mhz:
+                (about / "cpufreq").mkdir()
+                (about / "cpufreq/cpuinfo_max_freq").write_text(f"{1000 * mhz}\n")
     monkeypatch.setattr(operating_system, "DEVICES", folder)
     monkeypatch.setattr(operating_system, "allowed_cores", lambda: set(range(count)))
 
@@ -90,9 +91,16 @@ def _pretend_cores(
         ([(2, None)] * 6 + [(1, None)] * 10, range(12, 22)),
         ([(1, 400)] * 4 + [(1, 1024)] * 4, range(4, 8)),
         ([(2, 1024)] * 2 + [(2, 980)] * 6, range(16)),
+        ([(1, None, 5100)] * 6 + [(1, None, 4400)] * 8 + [(1, None, 2500)] * 2, range(6, 14)),
+        ([(2, 1024, 5100)] * 4 + [(2, 1024, 3300)] * 8, range(8, 24)),
+        ([(2, None, 5300)] * 2 + [(2, None, 5100)] * 6, range(16)),
+        ([(1, 1024, 3000)] * 4 + [(1, 500, 3000)] * 2, range(4)),
     ],
-    ids=["capacities", "threads", "as many fast as slow", "favoured cores"],
-)
+    ids=[
+        "capacities", "threads", "as many fast as slow", "favoured cores", "frequencies",
+        "one capacity for all", "a small boost", "one frequency for all",
+    ],
+)  # fmt: skip
 def test_the_most_cores_of_one_kind_come_first(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, cores: list, equal: range
 ) -> None:

@@ -15,7 +15,7 @@ from actors.protocols.clients.latency_histogram import percentile_s
 from experiments.metrics.p99_interval import (
     Latencies,
     blocks_of,
-    p99_interval_s,
+    interval_s,
     p99_interval_share,
 )
 from experiments.metrics.window_latency import window_bins
@@ -49,7 +49,7 @@ def _coverage(latencies: Latencies, whole: range, windows: int) -> str:
     reaches = []
     for index in range(windows):
         window = whole[index * bins : (index + 1) * bins]
-        low_s, high_s = p99_interval_s(latencies, window)
+        low_s, high_s = interval_s(latencies, window)
         p99_s, factor = _p99_s(latencies, window), 1 + p99_interval_share(latencies, window)
         too_low += high_s < true_s
         too_high += low_s > true_s

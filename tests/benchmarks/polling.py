@@ -84,7 +84,8 @@ def _run_on_ray(folder: Path, seconds: float, profile: str) -> Iterator[subproce
     """Start one run in another process, as a terminal does."""
     suite = folder.with_suffix(".toml")
     settings = f'profile = "{profile}"\nwarmup_s = 2.0\nduration_s = {seconds}\n'
-    suite.write_text(f"[base]\nreplicas = 3\nclients = 1000\n{settings}")
+    machine = "soft_quota_cores = 0\nrequests_per_frame_max = 0\n"
+    suite.write_text(f"repeats = 1\n[base]\nclients = 1000\n{machine}{settings}")
     with _paxoscope("run", str(suite), f"--out={folder}", "--no-report") as process:
         yield process
 

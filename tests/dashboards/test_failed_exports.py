@@ -18,7 +18,7 @@ def folder(request, tmp_path, monkeypatch):
 
     for name in (
         "report.suite_report.sweep_page",
-        "app.reports.as_frame",
+        "app.reports.table_frame",
         "export.document._figures",
     ):
         monkeypatch.setattr(f"dashboards.{name}", fail)

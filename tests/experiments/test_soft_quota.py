@@ -90,6 +90,12 @@ def test_a_starved_follower_makes_a_saturated_leader_a_bound() -> None:
     assert "starved-host" not in rules(table(run, limited_by="offered rate")), "that is no bound"
 
 
+def test_a_host_that_exceeds_its_quota_by_more_than_rays_idle_threads_gets_a_warning() -> None:
+    run, _ = measured(leader=FULL | {"cpu_s": 0.021})
+    assert run["excess_quota_share"] == pytest.approx((0.21 + 0.02 - CORES - 2 * 0.04) / CORES)
+    assert rules(table(run)) - rules(table(measured()[0])) == {"exceeded-quota"}
+
+
 def test_sleeping_cores_get_a_warning() -> None:
     run, _ = measured()
     assert rules(table(run, cores_kept_awake=0.0)) - rules(table(run)) == {"sleeping-cores"}

@@ -28,7 +28,8 @@ _PROSE = """() => {
         range.selectNode(text);
         const box = range.getBoundingClientRect();
         const isInViewport = box.bottom > 0 && box.top < innerHeight;
-        const isOnScreen = box.width > 0 && isInViewport && parent.checkVisibility();
+        const isVisible = parent.checkVisibility({ visibilityProperty: true });
+        const isOnScreen = box.width > 0 && isInViewport && isVisible;
         const isFolded = parent.matches("details:not([open])"); // Only its summary is shown.
         if (isOnScreen && !isFolded && !parent.closest(others)) shown.push(text.data);
     }

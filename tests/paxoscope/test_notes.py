@@ -39,8 +39,8 @@ def notes_of(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 @pytest.mark.parametrize(
     ("arguments", "named"),
     [
-        ({"p99_limit_ms": 50}, "p99_limit_ms"),
-        ({"reference_rate_rps": 50}, "reference_rate_rps"),
+        ({"p99_limit_ms": 50, "clients": 3}, "p99_limit_ms"),
+        ({"reference_rate_rps": 50, "clients": 3}, "reference_rate_rps"),
         ({"repeats_max": 5}, "repeats_max"),
         ({"loads_below_peak": 2}, "loads_below_peak"),
         ({"load": "auto", "peak": True}, "peak"),

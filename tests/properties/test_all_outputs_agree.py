@@ -9,6 +9,7 @@ import pytest
 
 from actors.notation.formatting import MISSING_VALUE, format_significant, format_three_digits
 from dashboards.app.pages.runs import table as runs_page
+from dashboards.app.pages.runs_state import RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.export.tables import latex_with_notes
 from dashboards.report.run_table import run_table
@@ -32,7 +33,8 @@ def shown(results: Results) -> dict[str, str]:
     first_screen = text_table_of(sweep, table, 1)
     at = [column.measure for column in first_screen.columns].index(P99)
     report = run_table(runs, results.warnings)
-    rows, columns = runs_page.table_rows(index, name), runs_page.columns(index, name)
+    rows = runs_page.table_rows(index, name)
+    columns = runs_page.columns(index, RunsState(tuple(name)))
     csv = pd.read_csv(io.StringIO(runs_page.as_text(rows, columns, "csv"))).iloc[0]
     texts = {
         "first screen": first_screen.rows[0].cells[at].text,

@@ -23,6 +23,7 @@ PROTOCOLS = {"JPaxos": "jpaxos", "S-Paxos": "spaxos", "Raft": "raft"}
 MEASURES = {
     "throughput": "throughput_rps",
     "median latency": "latency_ms_p50",
+    "mean latency": "latency_ms_mean",
     "p99": "latency_ms_p99",
     "downtime": "unavailability_s",
 }
@@ -39,13 +40,14 @@ SWEEPS = 25
 
 _WHO = "|".join(PROTOCOLS)
 _WHAT = "|".join(MEASURES)
-_NUMBER = r"(?:[≥≤≈] )*[+\N{MINUS SIGN}]?[\d,]*\d(?:\.\d+)?(?:\N{MULTIPLICATION SIGN}| m?s)?[?†]*"
+_NUMBER = r"(?:[≥≤≈] )?[+\N{MINUS SIGN}]?[\d,]*\d(?:\.\d+)?(?:\N{MULTIPLICATION SIGN}| m?s)?"
 _END = rf"({_NUMBER})(?: \((.*?)\))?"
-_VALUES = rf"({_NUMBER}) vs\. ({_NUMBER})(?: requests/s)?"
-_EVIDENCE = rf" \({_VALUES}(?:; 95% CI [^)]*)?\)|: {_VALUES}"
+_VALUES = rf"(?:inconclusive: )?({_NUMBER}) vs\. ({_NUMBER})(?: requests/s)?"
+_EVIDENCE = rf" \({_VALUES}(?:; 95% CI [^)]*)?\)|; {_VALUES}"
+_SIGNS = {"at least ": "≥ ", "at most ": "≤ ", "about ": "≈ "}
 _RANGE = (
-    rf"(?:\D*(\d+) .*combinations.?, )?({_WHO}) reaches (?:between )?{_END}(?: and {_END})? "
-    rf"the throughput of ({_WHO}) at \d+ clients"
+    rf"(?:\D*(\d+) .*combinations.?, )?({_WHO}) (?:reaches|has) (?:between )?{_END}"
+    rf"(?: and {_END})? the (?:throughput|mean latency) of ({_WHO}) at \d+ clients"
 )
 
 
@@ -59,6 +61,12 @@ class Reader:
 
     def read(self, line: str) -> str:
         """Check a line, and return the name of its form."""
+        assert not set(line) & set("≥≤≈?†")
+        for words, sign in _SIGNS.items():
+            line = line.replace(words, sign)
+        if line.endswith(" Nothing is saturated."):
+            assert set(self.by_load["limited_by"]) == {"clients"}
+            line, self.measure = line.removesuffix(" Nothing is saturated."), "latency_ms_mean"
         line = line.replace("\N{NO-BREAK SPACE}", " ").removesuffix(".")
         line, _, alternative = self.without_evidence(line).partition("; ")
         if match := re.fullmatch(_RANGE, line):
@@ -74,7 +82,12 @@ class Reader:
             )
             line = line[opening.end() :]
         forms: dict[str, Callable[..., None]] = {
-            rf"({_WHO}) (?:reaches|has) ({_NUMBER}) the ({_WHAT}) of ({_WHO})(.*?)"
+            rf"({_WHO}) (?:reaches|has) ({_NUMBER}) the ({_WHAT}) of ({_WHO})([^,]*), and "
+            r"(?:(?:leads|trails) from|(?:overtakes it|falls behind) between (.*) and) (.*)": (
+                self.crossover
+            ),
+            rf"({_WHO}) has a capacity of ({_NUMBER}) requests/s(.*)": self.capacity,
+            rf"({_WHO}) (?:reaches|has) ({_NUMBER}) the ({_WHAT}) of ({_WHO})([^,]*)"
             rf"(?:, and ({_NUMBER}) (.*))?": self.gain,
             rf"({_WHO}) leads(?: in ({_WHAT}))? (?:up to (.*), and (.*) )?from (.*)": self.lead,
             rf"({_WHO}) needs only (.*) for its \w+ ({_WHAT}), ({_NUMBER}).*": self.enough,
@@ -90,10 +103,10 @@ class Reader:
     def without_evidence(self, line: str) -> str:
         """Check the two values that follow each inconclusive ratio, and remove them."""
         pairs = [[*filter(None, each)] for each in re.findall(_EVIDENCE, line)]
-        assert len(pairs) >= line.count("?")
+        assert len(pairs) >= line.count("inconclusive")
         values = self.by_load[list(MEASURES.values())].stack().dropna()
         for text in (text for pair in pairs for text in pair):
-            assert any(shows(text.lstrip("≥≤ "), value) for value in values)
+            assert any(shows(text.lstrip("≥≤≈ "), value) for value in values)
         return re.sub(_EVIDENCE, "", line)
 
     def alternative(self, clause: str, named: re.Match[str]) -> None:
@@ -108,14 +121,38 @@ class Reader:
     def gain(self, who: str, times: str, what: str, base: str, at: str, *other_end: str) -> None:
         assert (MEASURES[what], PROTOCOLS[base]) == (self.measure, self.baseline)
         assert not self.subject or re.search(AXES[self.subject][1], at)
-        stated = set()
-        for text, place in filter(any, [(times, at), other_end]):
-            row = self.row(who, place)
-            assert_shows(text, row[self.measure] / self.row(base, place)[self.measure])
-            marks = row["vs_protocol_marks"]  # A tag may stand in for the dagger.
-            assert "".join(marks_of(text)) in map(most_serious, (marks, marks.strip("†")))
-            stated.add(row["vs_protocol_direction"])
+        ends = filter(any, [(times, at), other_end])
+        stated = {self.ratio(who, base, text, place) for text, place in ends}
         assert {*self.curve(who)["vs_protocol_direction"]} & {"better", "worse"} <= stated
+
+    def ratio(self, who: str, base: str, text: str, place: str) -> str:
+        """Check a ratio and the word before it, and return its direction."""
+        row = self.row(who, place)
+        assert_shows(text, row[self.measure] / self.row(base, place)[self.measure])
+        marks = row["vs_protocol_marks"]  # A tag may stand in for the dagger.
+        if self.measure == self.table.attrs["measure"]:
+            signs = (most_serious(each) for each in (marks, marks.strip("†")))
+            assert "".join(marks_of(text)) in (re.sub("[?†]", "≈", each) for each in signs)
+        return str(row["vs_protocol_direction"])
+
+    def crossover(self, who: str, times: str, what: str, base: str, *places: str) -> None:
+        at, reversed_at, since = places
+        assert (MEASURES[what], PROTOCOLS[base]) == (self.measure, self.baseline)
+        directions = self.curve(who).set_index("clients")["vs_protocol_direction"]
+        assert value_in(at, "clients") == directions.index.max()
+        direction = self.ratio(who, base, times, at)
+        is_since = directions.index >= value_in(since, "clients")
+        assert set(directions[is_since]) == {direction} != {directions[~is_since].iloc[-1]}
+        opposite = directions[directions == {"better": "worse", "worse": "better"}[direction]]
+        assert [*opposite.index[-1:]] == [
+            value_in(each, "clients") for each in [reversed_at] if each
+        ]
+
+    def capacity(self, who: str, rate: str, _: str) -> None:
+        rows = self.by_load[self.by_load["protocol"] == PROTOCOLS[who]]
+        highest = rows[rows["throughput_rps"] >= rows["throughput_rps"].max() / 1.02]
+        limits = {row.limited_by for row in highest.itertuples() if shows(rate, row.throughput_rps)}
+        assert ("≥" in rate) in {limit == "clients" for limit in limits}
 
     def range(self, cells: str, who: str, *rest: str) -> None:
         low, low_place, high, high_place, base = rest
@@ -123,11 +160,13 @@ class Reader:
         are_bounds = [
             self.curve(each)["throughput_rps_marks"].str.contains("≥") for each in (who, base)
         ]
+        is_latency = self.measure != "throughput_rps"
         rows = self.curve(who)[~(are_bounds[0].to_numpy() & are_bounds[1].to_numpy())]
         assert len(rows) == int(cells or len(self.curve(who)))
+        ratios = 1 / rows["vs_protocol"] if is_latency else rows["vs_protocol"]
         for text, place, end in ((low, low_place, "idxmin"), (high or low, high_place, "idxmax")):
-            row = rows.loc[rows["vs_protocol"].agg(end)]
-            assert_shows(text, row["vs_protocol"])
+            row = rows.loc[ratios.agg(end)]
+            assert_shows(text, ratios.loc[row.name])
             for phrase in filter(None, place.split(", ")):
                 (key,) = (key for key, (_, words) in AXES.items() if re.search(words, phrase))
                 assert row[key] == value_in(phrase, key)
@@ -183,7 +222,7 @@ def value_in(words: str, key: str) -> Any:
 
 
 def marks_of(text: str) -> set[str]:
-    return set(text) & set("≥≤≈?†")
+    return set(text) & set("≥≤≈")
 
 
 def assert_shows(text: str, value: float) -> None:
@@ -220,7 +259,11 @@ def drawn_sweep(draw: Draw) -> Sweep:
         size = levels[protocol] * draw.uniform(0.99, 1.01)
         for key, value in settings.items():
             size *= slopes[protocol, key] ** min(axes[key].index(value), knee)
-        latencies = {"latency_ms_p50": 3 / size, "latency_ms_p99": 7 / size}
+        latencies = {
+            "latency_ms_mean": 4 / size,
+            "latency_ms_p50": 3 / size,
+            "latency_ms_p99": 7 / size,
+        }
         limit = "clients" if draw.chance(0.1) else "CPU"
         others = {"unavailability_s": 0.4 / size, "limited_by": limit, "busiest_share": 0.6}
         return {"throughput_rps": 4321 * size, **latencies, **others}
@@ -270,6 +313,13 @@ def by_window(**rates: list[float]) -> Sweep:
     return analysed(results, protocol=list(rates), window=[1, 2, 3])
 
 
+def by_clients(**rates: list[float]) -> Sweep:
+    def results(protocol: str, clients: int) -> dict[str, Any]:
+        return {"throughput_rps": rates[protocol][clients - 4]}
+
+    return analysed(results, protocol=list(rates), clients=[4, 5, 6])
+
+
 @pytest.mark.parametrize(
     ("sweep", "form", "right", "wrong"),
     [
@@ -278,6 +328,8 @@ def by_window(**rates: list[float]) -> Sweep:
         (by_window(jpaxos=[2.0, 2.0, 2.0], spaxos=[3.0, 3.0, 1.0]), "lead", "S-Paxos", "JPaxos"),
         (by_window(jpaxos=[2.0, 2.0, 2.0], spaxos=[3.0, 3.0, 1.0]), "lead", "2", "1"),
         (analysed(speedup_by_hosts, replicas=[3, 5], window=[1, 2]), "range", "3", "5"),
+        (by_clients(jpaxos=[2.0, 2.0, 2.0], spaxos=[1.0, 3.0, 3.0]), "crossover", "4", "5"),
+        (by_clients(jpaxos=[100.0, 200.0, 300.0]), "capacity", "300", "200"),
         (by_window(jpaxos=[1.0, 5.0, 5.0]), "enough", "2", "3"),
         (by_window(jpaxos=[1.0, 2.0, 4.0]), "cost", "4.0", "0.25"),
     ],

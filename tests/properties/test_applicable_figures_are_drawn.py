@@ -8,8 +8,6 @@ import pytest
 
 from dashboards.app.figure_table import figure_to_table
 from dashboards.app.pages import results
-from dashboards.app.pages.result_cards import below_table
-from dashboards.app.pages.result_choices import Choices
 from dashboards.app.result_index import ResultIndex
 from dashboards.figures.drawing.grid import PLACEHOLDER
 from dashboards.figures.selection import figures
@@ -25,6 +23,7 @@ from tests.properties.drawn import FAULTS, Draw, Settings, brief, is_possible_sw
 from tests.support.fake_backend import FakeBackend
 from tests.support.page_content import texts
 from tests.support.results.result_set import with_data
+from tests.support.views import cards_at
 
 AXES = {
     "protocol": ["jpaxos", "spaxos", "raft"],
@@ -85,9 +84,7 @@ def assert_all_are_drawn(folder: Path) -> None:
         traces = figures.figure(folder, name, runs).data
         assert any(trace.meta != PLACEHOLDER for trace in traces), name
     index = ResultIndex(folder.parent)
-    assert "cannot be drawn" not in texts(
-        [results.layout(index, ""), *below_table(index, Choices(folder.name))]
-    )
+    assert "cannot be drawn" not in texts([results.layout(index, ""), *cards_at(index, "")])
 
 
 @pytest.mark.long

@@ -16,6 +16,7 @@ from allpairspy import AllPairs
 import paxoscope
 from actors.notation.formatting import format_three_digits
 from dashboards.app.pages.runs import table as runs_page
+from dashboards.app.pages.runs_state import RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.export import document, images
 from experiments.analysis.sweep import Sweep
@@ -161,7 +162,8 @@ def assert_outputs_agree(results: paxoscope.Results) -> None:
     html = results.report().read_text()
     report = unescape(re.sub(r"(?s)<script.*?</script>|</?span[^>]*>", "", html))
     index, folders = ResultIndex(results.folder.parent), [results.folder.name]
-    rows, columns = runs_page.table_rows(index, folders), runs_page.columns(index, folders)
+    rows = runs_page.table_rows(index, folders)
+    columns = runs_page.columns(index, RunsState(tuple(folders)))
     csv = pd.read_csv(io.StringIO(runs_page.as_text(rows, columns, "csv")))
     compared = paxoscope.compare(results, results)
     document.write(results.folder, results.folder / "paper", images.COLUMN_CM)

@@ -1,5 +1,6 @@
 """Made-up unmodelled hosts, whose CPU is busy far below their peak, and which gain from batches."""
 
+import math
 from collections.abc import Callable
 from pathlib import Path
 
@@ -7,6 +8,7 @@ import numpy as np
 import pytest
 
 import paxoscope
+from actors.cluster.inventory import Node
 from actors.protocols.clients.latency_histogram import buckets_of
 from experiments.jobs.run_download import RemoteFolder, download_runs
 from experiments.metrics.run_result import RunResult
@@ -18,6 +20,8 @@ from tests.support.fake_backend import WORKSTATION, FakeBackend, measured, use_f
 
 PEAKS_RPS = {"jpaxos": 50_000, "spaxos": 100_000}
 IDLE_MS = 2
+LARGE_MACHINE = Node("machine", frozenset(range(16)), math.inf, "Z80")
+"""On it, five hosts need no quota, just as three do."""
 ONE_RATE = {"protocol": "jpaxos", "arrival_rate_rps": 1000}
 
 Behave = Callable[[RunConfig], RunResult]

@@ -40,7 +40,7 @@ class Supervisor(SampledRunner):
         self._deployment = deployment
         self._process = process
         self.host_meter = host_meter
-        self._traffic = host_meter.own_interface or SocketTraffic(process)
+        self._traffic = host_meter.own_traffic or SocketTraffic(process)
         self._watching: asyncio.Task[None] | None = None
 
     def start(self) -> None:

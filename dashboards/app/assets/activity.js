@@ -6,6 +6,7 @@
     const ACTIONS = ["start", "stop", "abandon", "dismiss"]; // Each is a route, and a data attribute of buttons.
     const SLOW_CHANGES = ["runs", "scorecards"]; // Their pages take long to draw.
     const QUICK_CHANGES = ["progress", "metrics"]; // They replace no figure.
+    const STOPPING_MS = 100; // By then the server knows of a stop, which it answers only when the command has ended.
     const addressOf = (path) => globalThis.paxoscopePrefix.address(path);
 
     // For each trigger: the token that it has seen, and when it was clicked.
@@ -31,11 +32,13 @@
         }
         isPolling = true;
         let pauseMs = 2000;
+        const stopWatching = globalThis.paxoscopePageState.expectAnswer();
         try {
             pauseMs = await update();
         } catch (error) {
             console.warn("The activity cannot be shown.", error); // A proxy may have answered.
         }
+        stopWatching();
         isPolling = false;
         timer = setTimeout(poll, isWantedAgain ? 0 : pauseMs);
         isWantedAgain = false;
@@ -160,6 +163,7 @@
         }
         button.ariaBusy = "true";
         refusal = null;
+        setTimeout(poll, STOPPING_MS);
         try {
             const answer = await fetch(addressOf(`${ROUTE}/${action}`), {
                 method: "POST",
@@ -211,6 +215,7 @@
         // Name the window after a page that was laid out. Poll at once, as it may have new triggers.
         pageShown(title) {
             document.title = title;
+            globalThis.paxoscopePageState.pageShown();
             // A redraw has undone what the reader chose while it was under way. The address has it.
             isOutdated ||= redrawnQuery !== null && redrawnQuery !== location.search;
             redrawnQuery = null;

@@ -75,11 +75,20 @@
                 );
                 return nothing;
             }
-            if (item.take === "paper-dialog") {
-                clientside.set_props(item.take, { opened: true });
+            if (item.take.endsWith("paper")) {
+                if (item.take === "result-paper") {
+                    // The address may leave the folder to the server, whose latest may have changed.
+                    const query = new URLSearchParams(location.search);
+                    query.set("folder", document.getElementById("shown-sweep").dataset.folder);
+                    clientside.set_props("result-paper-wanted", { data: { graph: item.graph, query: `${query}` } });
+                }
+                clientside.set_props(`${item.take}-dialog`, { opened: true });
                 return nothing;
             }
-            const [figures, codes] = states_list;
+            const [figures, codes, [tableCode], { value: templates }] = states_list;
+            if (item.graph === "table") {
+                return [clientside.no_update, tableCode.value, true];
+            }
             const figure = figures.find((each) => each.id.graph === item.graph).value;
             const name = fileName(item.graph, figure.layout);
             if (item.take === "csv") {
@@ -90,13 +99,8 @@
                 return [clientside.no_update, code, true];
             }
             const drawn = drawing(item.graph);
-            window.Plotly.downloadImage(withConditions(drawn), {
-                format: item.take,
-                filename: name,
-                width: drawn.clientWidth,
-                height: drawn.clientHeight,
-                scale: item.take === "png" ? 2 : 1, // Enough pixels for print.
-            });
+            const conditions = document.getElementById("conditions")?.textContent ?? "";
+            globalThis.paxoscopeImage(drawn, { format: item.take, filename: name, template: templates.light, conditions });
             return nothing;
         },
 
@@ -140,17 +144,6 @@
     // Return the element that Plotly draws a graph in.
     function drawing(graph) {
         return element({ graph }).querySelector(".js-plotly-plot");
-    }
-
-    // Return a figure with the conditions of its runs as the subtitle, if the page shows them.
-    function withConditions(drawn) {
-        const text = document.getElementById("conditions")?.innerHTML; // Plotly reads markup.
-        if (!text || drawn.closest("[role=dialog]")) {
-            return drawn;
-        }
-        const title = { ...drawn.layout.title, subtitle: { text } };
-        const margin = { ...drawn.layout.margin, t: drawn._fullLayout.margin.t + 20 };
-        return { data: drawn.data, layout: { ...drawn.layout, title, margin } };
     }
 
     function withLegendBelow(template) {

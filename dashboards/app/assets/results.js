@@ -67,21 +67,23 @@
             clientside.set_props("point-query", { data: null });
         },
 
-        // Show the chosen face. The page and the panel share one position per option.
+        // Load the cards again. The page and the panel share one position per option.
         flipCard() {
-            const { inputs_list: [switches], states_list: [stores, codes] } = clientside.callback_context;
-            const faceOf = (name, position) => stores.find(({ id }) => id.faces === name).value[position];
-            const shownCode = (name) => codes.find(({ id }) => id.code === name).value;
-            // Dash also reports switches that have only just appeared. Their faces are up to date.
-            const moved = switches.find(({ id, value }) => faceOf(id.switch, value).code !== shownCode(id.switch));
-            if (!moved) return;
+            const { inputs_list: [switches], states_list: [positions, links] } = clientside.callback_context;
+            const drawnAt = (name) => positions.find(({ id }) => id.position === name).value;
+            const requested = (option) => new URLSearchParams(location.search).get(option);
+            // Dash also reports switches that have only just appeared.
+            const { triggered_id: trigger, triggered } = clientside.callback_context;
+            const moved = triggered.length === 1 && switches.find(({ id }) => id.switch === trigger?.switch);
+            if (!moved || moved.value === (requested(moved.id.option) ?? drawnAt(moved.id.switch))) return;
             remember(moved.id.option, moved.value);
-            for (const { id } of switches.filter((each) => each.id.option === moved.id.option)) {
-                const { figure, code } = structuredClone(faceOf(id.switch, moved.value));
-                clientside.set_props({ code: id.switch }, { data: code });
-                clientside.set_props({ graph: id.switch }, { figure });
-                clientside.set_props(id, { value: moved.value });
+            for (const { id, value } of links) {
+                const address = new URL(value, location);
+                address.searchParams.set(moved.id.option, moved.value);
+                clientside.set_props(id, { href: address.pathname + address.search });
             }
+            if (document.getElementById("further-figures")) clientside.set_props("further-query", { data: location.search });
+            if (hasPoint()) clientside.set_props("point-query", { data: location.search });
         },
     };
 })();

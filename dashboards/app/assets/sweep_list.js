@@ -6,7 +6,7 @@
     const { element } = sweeps;
 
     const COLUMNS = { title: "Sweep", answer: "Result", varied: "Varied", where: "Where", status: "Status", date: "Date" };
-    const SEARCHED = [...Object.keys(COLUMNS), "name", "note", "protocols", "likeness"];
+    const SEARCHED = [...Object.keys(COLUMNS), "note", "protocols", "likeness"];
     const PAGE_ROWS = 40;
     const SUMMARIES_PER_REQUEST = 4;
     const RELOAD_MS = 10_000;
@@ -83,7 +83,7 @@
             this.#rowsMax = rowsMax;
             const { key, sign } = this.#order;
             const all = this.#listing.sweeps.filter(({ name }) => this.parameter === "folder" || name !== this.shown);
-            const words = this.#search.value.toLowerCase().match(/\S+/g) ?? [];
+            const words = searchable(this.#search.value).match(/\S+/g) ?? [];
             const found = all.filter((sweep) => matches(sweep, words)).sort((a, b) => sign * byText(a[key], b[key]) || byText(b.date, a.date));
             const drawn = found.slice(0, rowsMax);
             this.#drawRows(drawn);
@@ -126,17 +126,16 @@
         }
 
         #row(sweep) {
-            const date = new Date(sweep.date);
             const link = element("a", { href: this.#addressOf(sweep), title: sweep.title }, sweep.title);
             const status = sweep.status && element("span", { className: `state ${sweep.tone}` }, sweep.status);
-            const origin = [sweep.name !== sweep.title && sweep.name, sweep.parent && `rerun of ${sweep.parent}`];
+            const { origin, runs, day, time } = textsOf(sweep);
             const cells = {
-                title: [link, small(origin.filter(Boolean).join(", ")), small(sweep.likeness, "likeness"), small(sweep.note, "note")],
+                title: [link, small(origin), small(sweep.likeness, "likeness"), small(sweep.note, "note")],
                 answer: [sweep.answer],
                 varied: [sweep.varied, small(sweep.protocols)],
                 where: [sweep.where],
-                status: [status, sweep.runs && small(counted(sweep.runs, "run"))],
-                date: isNaN(date) ? [] : [dayFormat.format(date), small(timeFormat.format(date))],
+                status: [status, small(runs)],
+                date: [day, small(time)],
                 buttons: this.#canEdit ? this.#buttons(sweep) : [],
             };
             const state = { ariaBusy: sweep.is_pending, ariaCurrent: sweep.name === this.shown };
@@ -237,8 +236,27 @@
         }
     }
 
+    // Return the texts of a row that are not fields of its sweep.
+    function textsOf(sweep) {
+        const date = new Date(sweep.date);
+        const origin = [sweep.name !== sweep.title && sweep.name, sweep.parent && `rerun of ${sweep.parent}`];
+        return {
+            origin: origin.filter(Boolean).join(", "),
+            runs: sweep.runs ? counted(sweep.runs, "run") : "",
+            day: isNaN(date) ? "" : dayFormat.format(date),
+            time: isNaN(date) ? "" : timeFormat.format(date),
+        };
+    }
+
+    // Without case and hyphens, a protocol's setting finds its name: "spaxos" finds "S-Paxos".
+    function searchable(text) {
+        return text.toLowerCase().replaceAll("-", "");
+    }
+
+    // Search all that a row shows.
     function matches(sweep, words) {
-        const text = SEARCHED.map((key) => sweep[key]).join(" ").toLowerCase();
+        if (!words.length) return true;
+        const text = searchable([...SEARCHED.map((key) => sweep[key]), ...Object.values(textsOf(sweep))].join(" "));
         return words.every((word) => text.includes(word));
     }
 

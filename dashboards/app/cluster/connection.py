@@ -39,6 +39,7 @@ class FollowedJob(NamedTuple):
     has_ended: bool
     problem: str
     """Why there is no news of it, or ""."""
+    is_stopping: bool = False
 
 
 class ClusterConnection:
@@ -54,6 +55,8 @@ class ClusterConnection:
         """By folder and job ID. Threads replace the whole dictionary."""
         self._stop_failures: dict[str, str] = {}
         """Why the jobs of a folder were not stopped."""
+        self._stopped_ids: dict[str, Collection[str]] = {}
+        """By folder: the jobs that the user has asked to stop, unless that has failed."""
         self._sought_ids: Collection[str] = ()
         """The awaited jobs at the last survey. Any that it did not list are unknown here."""
         self._lock = Lock()  # Held while `_followers` is replaced.
@@ -93,7 +96,10 @@ class ClusterConnection:
                     if not state.problem:
                         self._is_survey_due.set()
             if has_ended:
-                jobs[folder] = FollowedJob(list(has_ended), all(has_ended.values()), state.problem)
+                is_stopping = has_ended.keys() <= set(self._stopped_ids.get(folder, ()))
+                jobs[folder] = FollowedJob(
+                    list(has_ended), all(has_ended.values()), state.problem, is_stopping
+                )
         return jobs
 
     def failures(self) -> dict[str, str]:
@@ -127,6 +133,7 @@ class ClusterConnection:
         if job.problem:
             raise InputError(job.problem)
         self._stop_failures.pop(folder, None)
+        self._stopped_ids[folder] = job.ids
         Thread(target=self._send_stop, args=(folder, job.ids), name="stop", daemon=True).start()
 
     def give_up(self, folder: str) -> None:
@@ -158,6 +165,7 @@ class ClusterConnection:
             for job_id in self.state.jobs.keys() & job_ids:  # A folder may name anyone's job.
                 client.stop(job_id)
         except (InputError, ConnectionFailed) as error:
+            self._stopped_ids.pop(folder, None)
             self._stop_failures[folder] = brief(f"cannot stop the job: {error}")
 
     def _keep_watching(self) -> None:

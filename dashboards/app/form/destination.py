@@ -16,6 +16,8 @@ from typing import NamedTuple
 from dashboards.app.form import link_rate, origins
 from dashboards.app.form.origins import Origin
 from experiments.errors import InputError
+from experiments.runner.defaults.suite_defaults import with_defaults
+from experiments.runner.preparation import survey_to_continue
 from experiments.runner.search.peak_settings import TUNED
 from experiments.schema.validity import OK
 from experiments.storage import RUNS_FILE, store, trash
@@ -73,7 +75,7 @@ def choose(name: str, suite: Suite, root: Path, reserved: Collection[str] = ()) 
         with suppress(InputError):
             former = origins.stored(folder, name).suite
             if extends(suite, former) and not store.other_code(folder):
-                kept = former.survey, former.description
+                kept = survey_to_continue(folder, with_defaults(suite)), former.description
                 return Destination(name, former.name, _finished_ids(folder), folder, *kept)
     is_of_other_suite = name in built_in_suites() and not has_same_points(
         origins.built_in(name).suite, suite
@@ -139,9 +141,14 @@ def extends(suite: Suite, former: Suite) -> bool:
 def _defaults(suite: Suite, key: str) -> set[Value]:
     """Return the values of a setting that a suite leaves out; `AUTO` if Paxoscope chooses them."""
     is_searched = suite.searches_peaks and key in TUNED
-    if is_searched or key in (*PLANNABLE, *DERIVED, *BINNED):
+    if is_searched or key in (*PLANNABLE, *DERIVED, *BINNED, *_chosen_settings(suite)):
         return {AUTO}
     return {defaults_with(given).get(key, AUTO) for _, given in suite.given()}
+
+
+def _chosen_settings(suite: Suite) -> list[str]:
+    chosen = with_defaults(suite).chosen
+    return chosen.settings if chosen else []
 
 
 def _values_by_key(suite: Suite) -> dict[str, set[Value]]:

@@ -1,6 +1,6 @@
 """Describes the review of a form: how each field was read, and how large the sweep is."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from dashboards.app.form import loads, profiles, run_on, size
@@ -44,9 +44,10 @@ def reading(result: Review, key: str) -> Reading:
     if key == "loads_below_peak" and LOAD in result.values:
         return Reading(typed, "Not used with automatic load.")
     if key in SUITE_FIELDS:
-        return Reading(
-            typed, "" if values else f"Default: {with_unit(key, getattr(DEFAULTS, key))}."
+        default = (
+            (result.suite or DEFAULTS).repeats_min if key == "repeats" else getattr(DEFAULTS, key)
         )
+        return Reading(typed, "" if values else f"Default: {with_unit(key, default)}.")
     return _reading_in_suite(result, key, typed)
 
 
@@ -88,17 +89,27 @@ def _default(result: Review, key: str) -> str:
         return "From the profile." if profiles.is_from_profile(result, key) else ""
     cases = result.suite.cases
     points = [point for point in result.points if key not in cases.get(point.case, {})]
-    if key == RATE and result.suite.load:
-        return "Default: chosen from the peaks."
-    is_searched = result.suite.searches_peaks and any(not point.faults for point in points)
-    if is_searched and DECLARED[key].traits & Trait.TUNED:
-        return "The peak search may tune it."
+    if choice := _chosen_default(result.suite, points, key):
+        return choice
     defaults = dict.fromkeys(_default_value(point, key) for point in points)
     if key == run_on.BACKEND:
         defaults = dict.fromkeys(run_on.labels(result.cluster)[each] for each in defaults)
     if key == "profile" and points and not any(point.is_modelled for point in points):
         return "Default: real hosts, with no modelled limits."
     return f"Default: {listed(defaults, 'or')}." if defaults else ""
+
+
+def _chosen_default(suite: Suite, points: Sequence[RunConfig], key: str) -> str:
+    """Say how Paxoscope chooses a setting only once the sweep runs, or return ""."""
+    if key == RATE and suite.load:
+        return "Default: chosen from the peaks."
+    if any(map(suite.is_searched, points)) and DECLARED[key].traits & Trait.TUNED:
+        return "The peak search may tune it."
+    if key == "soft_quota_cores" and suite.quota_rule:
+        return "Default: equal shares of the machine, unless each host can have a core."
+    if key == "client_timeout_ms" and any(point.faults for point in points):
+        return "Default: fitted to the expected latency."
+    return ""
 
 
 def _default_value(point: RunConfig, key: str) -> str:
@@ -115,8 +126,8 @@ def runs_text(suite: Suite) -> str:
     """Return the number of runs of a suite, such as "12 runs"."""
     if suite.searches_peaks:
         return f"A search, then {_bound(suite)} {counted(size.count_runs(suite), 'run')}"
-    if suite.precision and suite.runs_per_point > suite.repeats:
-        return f"{suite.point_count * suite.repeats:,} to {size.count_runs(suite):,} runs"
+    if suite.precision and suite.runs_per_point > suite.repeats_min:
+        return f"{suite.point_count * suite.repeats_min:,} to {size.count_runs(suite):,} runs"
     return counted(size.count_runs(suite), "run")
 
 
@@ -136,10 +147,10 @@ def describe_factors(suite: Suite) -> str:
         ]
     if load_count > 1:
         factors.append(f"{_bound(suite)} {load_count} loads")
-    if suite.runs_per_point > suite.repeats:
-        factors.append(f"{suite.repeats} to {suite.runs_per_point} repeats")
-    elif suite.repeats > 1:
-        factors.append(f"{suite.repeats} repeats")
+    if suite.runs_per_point > suite.repeats_min:
+        factors.append(f"{suite.repeats_min} to {suite.runs_per_point} repeats")
+    elif suite.repeats_min > 1:
+        factors.append(f"{suite.repeats_min} repeats")
     return times.join(factors)
 
 
@@ -192,7 +203,7 @@ def notes(origin: Origin, result: Review) -> Iterator[str]:
     if is_continued and live and not result.is_job:
         yield "Runs on Ray depend on the machine. Add them only on the machine of the earlier runs."
     has_randomness = suite.load or any(map(is_random, result.points))  # Open loops are random.
-    if suite.repeats > 1 and result.points and not has_randomness:
+    if suite.repeats_min > 1 and result.points and not has_randomness:
         yield (
             "These simulations have no random arrivals, delays or keys, so repeats may be "
             "identical. Add jitter_ms to vary them."

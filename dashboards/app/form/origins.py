@@ -33,7 +33,7 @@ REFERENCE_RATE = "reference_rate_rps"
 
 _UNEDITABLE_KEYS = (
     "p99_ms_max", "subject", "measure", "percentile", "fills_link", "fills_cpu",
-    REFERENCE_RATE,
+    "preferred_quota_cores", REFERENCE_RATE,
 )  # fmt: skip
 """The keys of a suite that have no field. The form keeps their values."""
 
@@ -143,7 +143,7 @@ def stored(folder: Path, name: str) -> Origin:
     """Return the suite that ran last in the result folder of this name. Raise InputError."""
     try:
         document = read_suite(folder)
-        suite = suite_to_rerun(folder)
+        suite = suite_to_rerun(folder).as_asked()
     except msgspec.ValidationError as error:
         raise InputError(f"{name}: its suite cannot be read: {error}") from error
     if suite.name == Question().suite({}).name:  # It is only one round of that command.

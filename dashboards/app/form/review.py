@@ -30,6 +30,7 @@ from dashboards.app.form.run_on import BACKEND, CLUSTER
 from experiments.errors import InputError, brief
 from experiments.jobs.cluster_state import ClusterState
 from experiments.jobs.job_file import read_jobs
+from experiments.runner.defaults.suite_defaults import with_defaults
 from experiments.runner.on_ray.ray_address import find_cluster
 from experiments.runner.preparation import prepare_sweep
 from experiments.runner.rerun import HardwareChange, hardware_change
@@ -113,6 +114,7 @@ def review(
     except InputError as error:
         result.errors[WHOLE_SWEEP] = str(error)
         return result
+    asked, result.suite = result.suite, with_defaults(result.suite)
     result.points = list(result.suite.points())
     _find_conflicts(result)
     if result.errors:
@@ -126,9 +128,9 @@ def review(
     except InputError as error:
         result.errors[WHOLE_SWEEP] = str(error)
         return result
-    name = str(entries.get(NAME, "")).strip() or destination.free_name(origin, result.suite, root)
+    name = str(entries.get(NAME, "")).strip() or destination.free_name(origin, asked, root)
     try:
-        chosen = destination.choose(name, result.suite, root, reserved)
+        chosen = destination.choose(name, asked, root, reserved)
         change = result.hardware_change(root / chosen.folder)
         if change and not change.is_only_cpu:
             raise InputError(f"{name} ran on {change.before.text}; choose another name")
@@ -140,7 +142,8 @@ def review(
         if chosen.continued and not str(entries.get(DESCRIPTION, "")).strip():
             result.suite = replace(result.suite, description=chosen.description)
     is_rerun = origin.kind == "folder" and result.destination and not result.destination.continued
-    if is_rerun and (size.has_automatic_rates(result.suite) or result.suite.lacks_request_size):
+    has_surveyed_hosts = result.suite.lacks_request_size or result.suite.quota_rule
+    if is_rerun and (size.has_automatic_rates(result.suite) or has_surveyed_hosts):
         result.suite = prepare_sweep(result.suite, root / name, origin=root / origin.name).suite
     return result
 

@@ -19,6 +19,7 @@ import pandas as pd
 from dash import Dash, Input, Output, State, dcc, html, no_update
 
 from dashboards.app import activity, following
+from dashboards.app.activity_bar import progress_text
 from dashboards.app.components import error_alert, figure_help, graph, note, tile
 from dashboards.app.pages import current_placement
 from dashboards.app.result_index import ResultIndex
@@ -28,7 +29,7 @@ from experiments.schema import MEASURES, as_run
 from experiments.schema.measures import USUAL as MAIN_MEASURES
 from experiments.storage import CurrentRun, ProgressSample
 from experiments.storage.progress_file import Progress
-from experiments.text import format_duration, measure_with_unit
+from experiments.text import measure_with_unit
 
 EVENTS_LISTED = 6
 """Number of events in the list. It holds the latest ones."""
@@ -102,7 +103,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
         keys = ("head", "is_hidden", "drawn", "figure", "added", "placed")
         outputs: dict[str, Any] = dict.fromkeys(keys, no_update)
         sweep = results.watcher.sweep(folder)
-        if sweep is None or sweep.was_killed:
+        if sweep is None or sweep.was_killed or sweep.is_stopping:
             return {**outputs, "head": _head_without_run(results, folder, sweep)}
         outputs["head"] = _head(sweep)
         outputs["placed"] = current_placement.update(sweep.progress, placed, scheme)
@@ -171,22 +172,22 @@ def describe(sweep: WatchedSweep) -> str:
     progress = sweep.progress
     if sweep.was_killed:
         return f"{progress.title} has stopped. To continue, run the same command again."
-    done = f"{progress.ended} of {progress.runs} runs"
-    if progress.waiting_for:
-        return f"{progress.title} is waiting for {progress.waiting_for}: {done}"
-    time_left = format_duration(progress.remaining_s)
-    return f"{progress.title} is running: {done}, about {time_left} left"
+    if sweep.is_stopping:
+        return f"{progress.title} is stopping. Its finished runs stay."
+    return f"{progress.title} is running: {progress_text(progress)}"
 
 
 def _head_without_run(results: ResultIndex, folder: str, killed: WatchedSweep | None) -> Any:
     """Return what the command of a folder does before its first run, or after its last."""
     for command in activity.running_commands(results):
         if command.folder == folder:
+            if command.is_stopping:
+                return dmc.Text("The sweep is stopping.")
             is_done = command.progress is None and not command.is_starting
             return dmc.Text(
                 f"{command.last_step.capitalize()}." if is_done else "The sweep is starting."
             )
-    if killed:
+    if killed and killed.was_killed:
         text = "The sweep was probably killed. Finished runs are saved."
         return error_alert(describe(killed), text)
     return dmc.Alert("Its finished runs are saved.", title="The sweep has ended", color="teal")

@@ -14,7 +14,7 @@ from dashboards.figures.style import theme
 from experiments.extras.advice import candidates
 from experiments.extras.advice.answer import Advice
 from experiments.extras.advice.design import Design
-from experiments.extras.advice.design_table import BOTTLENECK, PEAK, DesignTable
+from experiments.extras.advice.design_table import BOTTLENECK, PEAK, DesignTable, column_meanings
 from experiments.extras.advice.phrases import explain
 from experiments.schema import Variant
 
@@ -69,9 +69,16 @@ def number_components(advice: Advice) -> Iterator[Any]:
         figure = need_curves(advice)
         yield graph("latency-against-load", figure, tools=[figure_help(need_curves, figure)])
     peaks, *other_tables = advice.tables()
+    meanings = column_meanings(advice.decision)
     for texts in [_without_columns_of_bars(peaks), *other_tables]:
         rows = html.Div(table(texts.headings, texts.rows), className="design-table", tabIndex=0)
-        yield html.Div([html.H2(texts.title), rows], className="card")
+        explained = [
+            dmc.Text([html.B(heading), f": {meanings[heading]}."], size="sm")
+            for heading in texts.headings[1:]
+        ]
+        head = [html.H2(texts.title), help_button(f"the columns of {texts.title}", *explained)]
+        title = dmc.Group(head, gap="xs", wrap="nowrap", align="flex-start")
+        yield html.Div([title, rows], className="card")
 
 
 def _without_columns_of_bars(texts: DesignTable) -> DesignTable:

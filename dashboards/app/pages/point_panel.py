@@ -13,10 +13,9 @@ import pandas as pd
 from dash import ALL, ClientsideFunction, Dash, Input, Output, dcc, html
 from dash.exceptions import PreventUpdate
 
-from dashboards.app import form_links
+from dashboards.app import form_links, result_views
 from dashboards.app.components import link, measure_with_small_unit, note, tile, warnings_alert
 from dashboards.app.pages import result_cards
-from dashboards.app.pages.result_choices import Choices
 from dashboards.app.pages.run import run_link
 from dashboards.app.pages.runs_state import RunsState
 from dashboards.app.result_index import ResultIndex
@@ -27,8 +26,9 @@ from dashboards.figures.placement import placement, shown_run
 from dashboards.figures.selection.choices import FigureChoice
 from dashboards.figures.style.setting_labels import non_default_settings, point_title, repeat_name
 from dashboards.report import cards
+from dashboards.report.shown_sweep import ShownSweep, switched
+from dashboards.report.sweep_view import SweepView
 from experiments.analysis import Cell, Sweep
-from experiments.analysis.warnings.result_checks import at_percentile
 from experiments.schema import (
     DOWNTIME,
     MEDIAN,
@@ -41,16 +41,17 @@ from experiments.schema import (
     short_name,
 )
 from experiments.schema.bottleneck import is_queueing
+from experiments.storage.joined_runs import BASELINE_PREFIX
 from experiments.suite import PERCENTILE_COLUMNS
-from experiments.text import format_three_digits, measure_heading
+from experiments.text import cell_text, format_three_digits, load_phrase, measure_heading
 from experiments.text.windows import window_sizes, windows
 
 _COSTS = ("bytes_per_request", "messages_per_request", "cpu_us_per_request")
 
 
-def layout(results: ResultIndex, choices: Choices) -> list[Any]:
+def layout(results: ResultIndex, view: SweepView) -> list[Any]:
     """Return the panel. It is open if the link names a point of the chosen folder."""
-    shown = content(results, choices)
+    shown = content(results, view) if view.point else None
     title, children = shown or ("", [])
     drawer = dmc.Drawer(
         children,
@@ -67,34 +68,36 @@ def layout(results: ResultIndex, choices: Choices) -> list[Any]:
     return [drawer, dcc.Store(id="point-query")]
 
 
-def content(results: ResultIndex, choices: Choices) -> tuple[str, list[Any]] | None:
+def content(results: ResultIndex, view: SweepView) -> tuple[str, list[Any]] | None:
     """Return the panel's title and body, or None if the chosen point does not exist."""
-    sweeps = choices.folders
-    choices = choices.of_point(results)
-    sweep = results.sweep(choices.folder)
+    shown = result_views.on_page(results, view)
+    folder, wanted = _folder_and_id(results, shown.view, view.point)
+    sweep = results.sweep(folder)
     point_of_run = dict(zip(sweep.runs["run_id"], sweep.runs["point"], strict=True))
-    point_id = point_of_run.get(choices.point, choices.point)
+    point_id = point_of_run.get(wanted, wanted)
     if point_id not in sweep.points.index:
         return None
     (point,) = points_in(sweep.points.loc[[point_id]])
     runs = sweep.runs[sweep.runs["point"] == point_id]
-    percentile = PERCENTILE_COLUMNS[choices.percentile or sweep.percentile]
-    warnings = at_percentile(sweep.warnings[sweep.warnings["point"] == point_id], percentile)
+    percentile = PERCENTILE_COLUMNS[shown.percentile]
+    warnings = shown.concerning(sweep.warnings[sweep.warnings["point"] == point_id])
     own = Sweep(runs, sweep.folder)
     drawn = results.cached(
-        ("point", point_id),
-        [choices.folder],
-        lambda: [cards.draw(each, own) for each in _figure_choices(own)],
+        ("point", point_id, *view.switches.items()),
+        [folder],
+        lambda: [cards.draw(switched(each, view.switches), own) for each in _figure_choices(own)],
     )
     settings = [f"{key} = {value}" for key, value in non_default_settings(point).items()]
-    facts = [*_facts(point), ("Runs", list(_run_links(choices.folder, point_id, runs)))]
-    suffix = f", {results.pair(*sweeps).titles[choices.folder]}" if len(sweeps) > 1 else ""
+    facts = [*_facts(point), ("Runs", list(_run_links(folder, point_id, runs)))]
+    sweeps = shown.view.folders
+    suffix = f", {results.pair(*sweeps).titles[folder]}" if len(sweeps) > 1 else ""
     return title_of(sweep, point) + suffix, [
+        *_stand_in_note(shown, point_id, point),
         html.Div(list(_tiles(point, percentile)), className="tiles"),
         html.Dl([part for name, value in facts for part in (html.Dt(name), html.Dd(value))]),
-        *_curve_link(results, choices.folder, runs),
+        *_curve_link(results, folder, runs),
         *_folded_warnings(warnings),
-        *(result_cards.component(each, own, choices.switches, is_in_panel=True) for each in drawn),
+        *(result_cards.component(each, own, view.switches, is_in_panel=True) for each in drawn),
         note(f"Changed settings: {', '.join(settings)}") if settings else None,
     ]
 
@@ -119,14 +122,36 @@ def connect(app: Dash, results: ResultIndex) -> None:
     def show_point(query: str | None) -> tuple[str, list[Any]]:
         if query is None:
             raise PreventUpdate
-        choices = Choices.of_link(results, query).drawable(results)
-        shown = None if results.problem(choices.folder) else content(results, choices)
+        view = result_views.view_of(results, query)
+        shown = None if results.problem(view.folder) else content(results, view)
         return shown or ("Point not found", [note("The comparison table has no such point.")])
 
 
 def title_of(sweep: Sweep, point: Point) -> str:
     """Name a point by its protocol, hosts and load, and every other setting that varies."""
     return point_title(point, sweep.table().question)
+
+
+def _folder_and_id(results: ResultIndex, view: SweepView, point: str) -> tuple[str, str]:
+    """Return the folder that holds a point or a run, and its id there."""
+    own_id = point.removeprefix(BASELINE_PREFIX)
+    if view.baseline and (own_id != point or own_id in results.points([view.baseline]).index):
+        return view.baseline, own_id
+    return view.folder, own_id
+
+
+def _stand_in_note(shown: ShownSweep, point_id: str, point: Point) -> Iterator[Any]:
+    """Yield a note if the point stands in for a reading of the table that was not measured."""
+    for row in shown.table.folded if shown.has_points else ():
+        highest, reference = row.cell(THROUGHPUT), row.reference or point
+        is_at_other_rate = reference["arrival_rate_rps"] != point["arrival_rate_rps"]
+        if highest.estimate.is_interpolated and cell(highest.point, "point") == point_id:
+            reason = f"The table's {cell_text(highest, '')} requests/s is interpolated."
+        elif is_at_other_rate and cell(reference, "point") == point_id:
+            reason = f"No run was made at {load_phrase(reference)}."
+        else:
+            continue
+        yield dmc.Alert(f"{reason} This is the nearest measured run.", color="blue", p="xs")
 
 
 def _tiles(point: Point, percentile: str) -> Iterator[Any]:

@@ -1,28 +1,27 @@
 """The first screen of a result folder on the page "Results"."""
 
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from functools import cached_property, partial
 from typing import Any
 
 import pandas as pd
 from dash import html
 
-from dashboards.app import form_links
+from dashboards.app import form_links, result_views
 from dashboards.app.components import help_button
-from dashboards.app.pages import point_panel, result_figures
-from dashboards.app.pages.result_choices import Choices, percentile_selector, table_selectors
-from dashboards.app.pages.result_figures import Drawn
+from dashboards.app.pages import operating_control, point_panel, result_figures
+from dashboards.app.pages.result_controls import percentile_selector, table_selectors
 from dashboards.app.result_index import ResultIndex
 from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.failures import Failure
 from dashboards.figures.ratio_maps import price_map
-from dashboards.figures.selection.choices import leading_map
 from dashboards.figures.style import theme
 from dashboards.report.first_screen import ROWS_MAX
 from dashboards.report.html import render_table
+from dashboards.report.shown_sweep import ShownSweep
 from experiments.analysis import Change
-from experiments.schema import has_rates
-from experiments.text import Headline, headline_of, text_table_of
+from experiments.text import Headline
 from experiments.text.tags import Tag
 
 _TABLE_HELP = (
@@ -34,36 +33,26 @@ _TABLE_HELP = (
 
 
 class Screen:
-    """The parts of the first screen of the chosen folder."""
+    """The components of a view's first screen."""
 
-    def __init__(self, results: ResultIndex, choices: Choices) -> None:
+    def __init__(self, results: ResultIndex, shown: ShownSweep) -> None:
         self._results = results
-        self._name = choices.folder
-        self._sweep = choices.sweep(results)
-        self.operating_point = choices.operating_point(results)
-        self._chosen = choices._replace(percentile=choices.percentile or self._sweep.percentile)
-        self.table = None if self._sweep.points.empty else self._chosen.table(self._sweep)
-        self.percentile = self._chosen.percentile
-        self._texts = (
-            text_table_of(self._sweep, self.table, ROWS_MAX, percentile=self.percentile)
-            if self.table
-            else None
-        )
-        self.figures: Sequence[Drawn] = ()
-        if self.table is not None:
-            self.figures = result_figures.draw_first(results, self.table, self._chosen)
+        self._shown = shown
+        self._texts = shown.texts(ROWS_MAX) if shown.has_points else None
 
-    def layout(self, actions: Sequence[Any], remarks: Sequence[Any] = ()) -> Any:
-        """Return the screen, with `actions` beside its title and `remarks` above its figures."""
-        texts = headline_of(self._sweep, self.table)
-        _, introduction = self._sweep.description
-        top = head(texts, actions, self._address_of, self._about_sweeps, introduction)
+    def layout(self, actions: Sequence[Any], remarks: Sequence[Any], refusal: str) -> Any:
+        """Return the screen, with `actions` beside its title and `remarks` above its figures.
+
+        `refusal` says why a typed number is not used.
+        """
+        shown = self._shown
+        _, introduction = shown.sweep.description
+        top = head(shown.headline, actions, self._address_of, self._about_sweeps, introduction)
         parts = [top, *remarks]
-        if control := self._chosen.control(self._results):
-            parts.append(control.layout())
-        if self.table is not None:
-            figures = result_figures.card(self.figures, self._chosen, leading_map(self.table))
-            parts += [figures, self._table_card()]
+        if shown.has_operating_choice:
+            parts.append(operating_control.layout(shown, refusal))
+        if shown.has_points:
+            parts += [result_figures.card(shown), self._table_card()]
         return html.Div(parts, className="result")
 
     def unstated(self, warnings: pd.DataFrame) -> pd.DataFrame:
@@ -73,36 +62,35 @@ class Screen:
     @property
     def _about_sweeps(self) -> str:
         """What tells the baseline from the sweep. The figures leave that to the baseline's bar."""
-        drawn = (each.figure for each in self.figures if not isinstance(each.figure, Failure))
+        figures = self._shown.first_figures if self._shown.has_points else ()
+        drawn = (each.figure for each in figures if not isinstance(each.figure, Failure))
         return next((facts_of(figure).get("sweeps", "") for figure in drawn), "")
 
     def _address_of(self, change: Change) -> str:
         """Return the form's address for a fix. It reruns the baseline if only that needs it."""
-        baseline = self._chosen.baseline
-        name = baseline if baseline and self._settings_to_fix.isdisjoint(change) else self._name
+        name, baseline = self._shown.view.folder, self._shown.view.baseline
+        name = baseline if baseline and self._settings_to_fix.isdisjoint(change) else name
         return form_links.change_address(self._results, name, change)
 
     @cached_property
     def _settings_to_fix(self) -> set[str]:
         """The settings that the sweep's own caveats would change. Repeats help on either side."""
-        own = self._results.sweep(self._name)
-        if own.points.empty:
+        own = result_views.on_page(self._results, replace(self._shown.view, baseline=""))
+        if not own.has_points:
             return set()
-        own = own.at(self.operating_point) if has_rates(own.points) else own
-        texts = text_table_of(own, self._chosen.table(own), ROWS_MAX, percentile=self.percentile)
-        keys = {key for each in texts.caveats if each.fix for key in each.fix.change}
+        keys = {key for each in own.texts(ROWS_MAX).caveats if each.fix for key in each.fix.change}
         # Only a folded row is a lower bound, and a comparison folds all rows.
-        is_below_peak = any(row.is_below_peak for row in own.table().folded)
+        is_below_peak = any(row.is_below_peak for row in own.sweep.table().folded)
         return keys | {"repeats", *(["peak", "arrival_rate_rps"] if is_below_peak else [])}
 
     def _table_card(self) -> Any:
-        assert self.table is not None
         assert self._texts is not None
-        selectors = table_selectors(self._sweep, self.table)
-        if any(each.place.choice.plot is price_map for each in self.figures):
-            selectors.append(percentile_selector(self._chosen))
+        shown = self._shown
+        selectors = table_selectors(shown)
+        if any(each.place.choice.plot is price_map for each in shown.first_figures):
+            selectors.append(percentile_selector(shown.percentile))
         selectors.append(help_button("the table", *_TABLE_HELP))
-        name_of = partial(point_panel.title_of, self._sweep)
+        name_of = partial(point_panel.title_of, shown.sweep)
         table = render_table(self._texts, self._address_of, name_of)
         # `markup.js` shows this. It is much faster than a component for each cell.
         markup: Any = {"data-markup": table}

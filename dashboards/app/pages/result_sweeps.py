@@ -4,13 +4,15 @@ The buttons need no callbacks: `sweep_dialogs.js` handles their data attributes.
 """
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from typing import Any
-from urllib.parse import urlencode
 
 from dash import html
 
-from dashboards.app import activity, prefix
+from dashboards.app import activity
+from dashboards.app.components import view_link
 from dashboards.app.result_index import ResultIndex
+from dashboards.report.sweep_view import SweepView
 from experiments.analysis import SweepPair
 from experiments.analysis.sweep import suite_description
 from experiments.storage import read_notes
@@ -61,19 +63,22 @@ def note(results: ResultIndex, name: str) -> Iterator[Any]:
         yield html.P(text, className="sweep-note")
 
 
-def baseline_bar(pair: SweepPair) -> Any:
-    """Return the line that names the baseline, and what has changed since."""
+def baseline_bar(pair: SweepPair, view: SweepView) -> Any:
+    """Return the line that names the baseline, and what has changed since.
+
+    Its links change only the sweeps of the `view`.
+    """
     name, baseline = pair.current.name, pair.baseline.name
     title = pair.titles[baseline]
     differences, remark = pair_text(pair)
     label: Any = {"aria-label": "Comparison"}
     links = [
-        prefix.link("Swap", _address(baseline, name)),
-        prefix.link("Stop comparing", _address(name, "")),
+        view_link("Swap", replace(view, folder=baseline, baseline=name)),
+        view_link("Stop comparing", replace(view, baseline="")),
     ]
     parts = [
         html.Span("Baseline", className="role"),
-        prefix.link(title, _address(baseline, ""), title=baseline, className="name"),
+        _name_link(title, view, baseline),
         *map(_difference, differences[:_DIFFERENCES_MAX]),
         *_folded(differences[_DIFFERENCES_MAX:]),
         html.Span(remark, className="remark" if pair.is_comparable else "tag warning"),
@@ -82,15 +87,29 @@ def baseline_bar(pair: SweepPair) -> Any:
     return html.Section(parts, className="baseline", **label)
 
 
-def awaited_baseline_bar(results: ResultIndex, name: str, baseline: str) -> Any:
+def awaited_baseline_bar(results: ResultIndex, view: SweepView, baseline: str) -> Any:
     """Return the line that names the baseline of a rerun that is still running."""
     parts = [
         html.Span("Baseline", className="role"),
-        prefix.link(title_of(results, baseline), _address(baseline, ""), className="name"),
+        _name_link(title_of(results, baseline), view, baseline),
         html.Span("Not shown until this sweep ends.", className="remark"),
-        html.Span(prefix.link("Compare now", _address(name, baseline)), className="ends"),
+        html.Span(view_link("Compare now", replace(view, baseline=baseline)), className="ends"),
     ]
     return html.Section(parts, className="baseline")
+
+
+def unused_parent_bar(results: ResultIndex, view: SweepView) -> Iterator[Any]:
+    """Yield the line that says why a rerun is not compared with its parent, if it has one."""
+    if parent := results.parent(view.folder):
+        yield baseline_bar(results.pair(view.folder, parent), view)
+    elif named := read_notes(results.root / view.folder).parent:
+        remark = "Deleted or unreadable, so nothing is compared. Sweeps restores it from the trash."
+        parts = [
+            html.Span("Baseline", className="role"),
+            html.Span(named, className="name"),
+            html.Span(remark, className="remark"),
+        ]
+        yield html.Section(parts, className="baseline")
 
 
 def title_of(results: ResultIndex, name: str) -> str:
@@ -110,8 +129,9 @@ def _difference(difference: Difference) -> Any:
     return html.Span(difference.text, className="tag changed" if difference.is_setting else "tag")
 
 
-def _address(name: str, baseline: str) -> str:
-    return f"/?{urlencode({'folder': name, 'baseline': baseline})}"
+def _name_link(title: str, view: SweepView, baseline: str) -> Any:
+    alone = replace(view, folder=baseline, baseline="")
+    return view_link(title, alone, title=baseline, className="name")
 
 
 def _list_button(content: Any, parameter: str, name: str, label: str, class_name: str) -> Any:

@@ -9,22 +9,21 @@ Throughout, `name` is the name of the result folder.
 
 import posixpath
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from typing import Any
 from urllib.parse import urlencode
 
 import dash_mantine_components as dmc
 import pandas as pd
-from dash import Dash, Input, Output, dcc, html
-from dash.exceptions import PreventUpdate
+from dash import Dash, html
 
-from dashboards.app import activity, export, form_links, prefix
+from dashboards.app import activity, export, form_links, prefix, result_views
 from dashboards.app.components import (
     explained_graph,
     link,
     no_results,
     note,
     report_address,
-    table_address,
     warnings_alert,
     warnings_heading,
 )
@@ -33,18 +32,19 @@ from dashboards.app.pages import (
     command_status,
     point_panel,
     result_cards,
-    result_choices,
+    result_controls,
+    result_exports,
     result_screen,
     result_sweeps,
     sweeps,
 )
 from dashboards.app.pages.design_answer import number_components
-from dashboards.app.pages.result_choices import SHOWN_SWEEP, Choices
+from dashboards.app.pages.result_controls import SHOWN_SWEEP
 from dashboards.app.pages.result_screen import Screen
 from dashboards.app.pages.runs_state import RunsState
 from dashboards.app.result_index import ResultIndex
-from dashboards.figures.failures import Failure
 from dashboards.figures.selection.choices import FigureChoice
+from dashboards.report.sweep_view import SweepView
 from dashboards.summary import findings_of
 from experiments.extras.advice.answer import Advice, stored_advice
 from experiments.storage import read_notes
@@ -63,18 +63,18 @@ _RULES_COVERED_BY_ADVICE = (
 
 
 def layout(results: ResultIndex, query: str) -> Any:
-    """Return the page for the `folder` of a link and its choices, or for the latest sweep."""
+    """Return the page for the `SweepView` in a link, by default of the latest sweep."""
     running = activity.running_commands(results)
-    choices = Choices.of_link(results, query)
-    name = choices.folder
+    view = result_views.view_of(results, query)
+    name = view.folder
     if not name:
         return no_results("No results yet", results.root)
-    status = command_status.status(results, running, *choices.folders)
+    status = command_status.status(results, running, *view.folders)
     if results.awaits_runs(name):
         return dmc.Stack([status, _without_runs(results, name)], gap="sm")
     if alerts := sweeps.unavailable(results, [name]):
         return dmc.Stack(alerts)
-    alerts = sweeps.unavailable(results, choices.folders[1:], "baseline")
+    alerts = sweeps.unavailable(results, view.folders[1:], "baseline")
     actions = [
         result_sweeps.picker(results, name),
         *result_sweeps.edit_button(results, name),
@@ -83,14 +83,15 @@ def layout(results: ResultIndex, query: str) -> Any:
     ]
     advice = stored_advice(results.path(name))
     if advice is None:
-        query = f"{query}&{urlencode({'folder': name})}"
-        parts = _of_sweep(results, query, actions, is_running=activity.is_filling(running, name))
+        parts = _of_sweep(
+            results, query, view, actions, is_running=activity.is_filling(running, name)
+        )
     else:
         parts = _of_advice(results, name, advice, actions)
     shown: Any = {
         "data-folder": name,
-        "data-baseline": choices.drawable(results).baseline,
-        "data-awaited-baseline": choices.awaited_baseline,
+        "data-baseline": result_views.on_page(results, view).view.baseline or "",
+        "data-awaited-baseline": result_views.awaited_baseline(results, view),
     }
     marker = html.Div(id=SHOWN_SWEEP, hidden=True, **shown)
     return dmc.Stack([status, *alerts, *parts, marker], gap="sm")
@@ -98,16 +99,10 @@ def layout(results: ResultIndex, query: str) -> Any:
 
 def connect(app: Dash, results: ResultIndex) -> None:
     """Follow the choices of the reader, add the cards, and open the side panel."""
-    result_choices.connect(app)
-    result_cards.connect(app)
+    result_controls.connect(app)
+    result_exports.connect(app, results)
+    result_cards.connect(app, results)
     point_panel.connect(app, results)
-
-    @app.callback(Output("further-figures", "children"), Input("further-query", "data"))
-    def show_further_figures(query: str) -> list[Any]:
-        choices = Choices.of_link(results, query).drawable(results)
-        if results.problem(choices.folder) or results.sweep(*choices.folders).points.empty:
-            raise PreventUpdate
-        return result_cards.below_table(results, choices)
 
 
 def _without_runs(results: ResultIndex, name: str) -> Any:
@@ -132,41 +127,33 @@ def _verdicts_button(results: ResultIndex, name: str) -> Iterator[Any]:
 
 
 def _of_sweep(
-    results: ResultIndex, query: str, actions: Sequence[Any], *, is_running: bool
+    results: ResultIndex, query: str, wanted: SweepView, actions: Sequence[Any], *, is_running: bool
 ) -> Iterator[Any]:
-    wanted = Choices.of_link(results, query)
-    choices = wanted.drawable(results)
-    name, baseline = choices.folder, choices.baseline
-    screen = Screen(results, choices)
-    chosen = screen.operating_point
-    files = {"Report (HTML)": report_address(name, baseline, chosen)}
-    if screen.table is not None:
-        shown = screen.table.question, screen.percentile, baseline
-        files["Table (CSV)"] = table_address(name, "csv", *shown, chosen=chosen)
-        files["Table (LaTeX)"] = table_address(name, "tex", *shown, chosen=chosen)
-    drawn = [each for each in screen.figures if not isinstance(each.figure, Failure)]
-    graphs = {each.name: each.place.choice.plot.title for each in drawn}
+    shown = result_views.on_page(results, wanted)
+    name, chosen = wanted.folder, shown.operating_point
     if len(results.names()) > 1:
         actions = [*actions, result_sweeps.compare_button(name)]
     change = {"p99_limit_ms": f"{chosen.p99_limit_ms:g}"} if chosen and chosen.p99_limit_ms else {}
     rerun = form_links.change_button(results, name, change)
-    actions = [*actions, *rerun, export.page_menu(files, graphs)]
+    actions = [*actions, *rerun, result_exports.menu(shown)]
     remarks = list(result_sweeps.note(results, name))
-    if pair := wanted.pair(results):
-        remarks.append(result_sweeps.baseline_bar(pair))
-    elif wanted.awaited_baseline:
-        remarks.append(result_sweeps.awaited_baseline_bar(results, name, wanted.awaited_baseline))
-    yield screen.layout(actions, remarks)
+    if pair := result_views.pair_of(results, wanted):
+        remarks.append(result_sweeps.baseline_bar(pair, shown.view))
+    elif awaited := result_views.awaited_baseline(results, wanted):
+        remarks.append(result_sweeps.awaited_baseline_bar(results, shown.view, awaited))
+    elif SweepView.parse(query).baseline is None:
+        remarks += result_sweeps.unused_parent_bar(results, shown.view)
+    screen = Screen(results, shown)
+    yield screen.layout(actions, remarks, wanted.refusal)
 
-    sweep = results.sweep(name, baseline)
-    warnings = screen.unstated(sweep.shown(sweep.warnings))
+    warnings = screen.unstated(shown.concerning(shown.sweep.warnings))
     is_error = warnings["severity"] == "error"
-    yield warnings_alert(warnings[is_error], sweep.all_runs)
-    if not is_running:  # They load in a separate request, so as not to delay the first screen.
-        yield dcc.Store(id="further-query", data=query)
-        yield html.Div(id="further-figures")
-    yield from point_panel.layout(results, choices)
-    yield from _foot(results, choices.folders, warnings[~is_error])
+    yield warnings_alert(warnings[is_error], shown.sweep.all_runs)
+    if shown.has_points and not is_running:
+        yield from result_cards.layout(shown)
+    yield from point_panel.layout(results, replace(shown.view, point=wanted.point))
+    yield from result_exports.dialog()
+    yield from _foot(results, shown.view.folders, warnings[~is_error])
 
 
 def _of_advice(

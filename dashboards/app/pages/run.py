@@ -10,10 +10,9 @@ The functions that this page calls need the run in different forms: as a pandas 
 the type `Run`, which `as_run` makes of the row, or as `one_run`, a table with only that row.
 """
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from functools import partial
 from html import unescape
-from pathlib import Path
 from typing import Any
 from urllib.parse import parse_qs, urlencode
 
@@ -44,16 +43,17 @@ from dashboards.figures.failures import attempt
 from dashboards.figures.host_service import served_by_run, service_by_host
 from dashboards.figures.host_usage import usage_of_hosts
 from dashboards.figures.placement import placement
-from dashboards.figures.selection.figures import draw
 from dashboards.figures.style import theme
 from dashboards.figures.style.setting_labels import point_name, repeat_name
 from dashboards.figures.time_series.events import events_in_window, has_faults
 from dashboards.figures.time_series.run import run_over_time
 from dashboards.report.page_style import restyle
 from dashboards.reproduction.provenance import backends
-from experiments.analysis import Cell, matching, usage_by_run
+from experiments.analysis import Cell, StoredTable, Sweep, matching
+from experiments.analysis.last_suite import last_suite
+from experiments.analysis.setting_origins import chosen_in_run
 from experiments.analysis.warnings.result_checks import PERCENTILE as DEFAULT_PERCENTILE
-from experiments.analysis.warnings.result_checks import at_percentile, check_results
+from experiments.analysis.warnings.result_checks import at_percentile
 from experiments.analysis.warnings.rules import RULES
 from experiments.metrics.window_latency import PERCENTILES as PERCENTILE_COLUMNS
 from experiments.schema import (
@@ -62,18 +62,19 @@ from experiments.schema import (
     POINT,
     THROUGHPUT,
     Run,
+    as_asked,
     as_point,
     as_run,
     is_valid,
 )
 from experiments.schema.measures import DOWNTIME_PARTS
+from experiments.schema.peak_roles import AT, RATE
 from experiments.schema.validity import is_undecided
 from experiments.storage import (
     MACHINE_COLUMNS,
     ResultsError,
     has_placement,
     protocol_name,
-    read_runs,
     store,
 )
 from experiments.suite import DECLARED, RunConfig
@@ -118,7 +119,8 @@ def run_link(folder: str, run_id: str) -> str:
 
 def _page(results: ResultIndex, folder: str, run_id: str) -> Iterator[Any]:
     path = results.path(folder)
-    runs = read_runs(path)
+    sweep = results.sweep(folder)
+    runs = sweep.figure_runs.drop(columns=["point", "folder"])
     one_run = runs[runs["run_id"] == run_id]
     if one_run.empty:
         raise ResultsError(f"{folder}: no run {run_id}")
@@ -131,13 +133,11 @@ def _page(results: ResultIndex, folder: str, run_id: str) -> Iterator[Any]:
     except ResultsError as error:
         yield error_alert("The time series cannot be read", str(error))
     yield from _bottleneck_or_failure(one_run, tables_over_time)
-    warnings = results.cached(
-        "run-warnings", [folder], lambda: check_results(results.runs([folder]))
-    )
+    warnings = sweep.all_warnings
     yield from _tiles_and_warnings(as_run(run), warnings[warnings["run_id"] == run_id])
     if tables_over_time:
-        yield from _figures(path, one_run, tables_over_time)
-    yield _configuration(run)
+        yield from _figures(sweep.narrowed(one_run), tables_over_time)
+    yield _configuration(run, chosen_in_run(one_run, last_suite(path)))
 
 
 # --- Heading and links --------------------------------------------------------------------------
@@ -174,10 +174,13 @@ def _other_protocols(runs: pd.DataFrame, one_run: pd.DataFrame) -> Iterator[tupl
     """Yield the text of a link and the id of the nearest repeat, for each other protocol."""
     run = one_run.iloc[0]
     other_settings = [key for key in POINT if key != "protocol"]
+    # Each protocol has its own chosen settings. Only the loads below a peak differ in them alone.
+    if run["peak_role"] in (AT, RATE):
+        runs, one_run = as_asked(runs[runs["peak_role"] == run["peak_role"]]), as_asked(one_run)
     same_settings = matching(runs, one_run, keys=other_settings)
     distance = (same_settings["repeat"] - run["repeat"]).abs()
     nearest_first = same_settings.assign(distance=distance).sort_values("distance")
-    for protocol, rows in nearest_first.astype({"protocol": str}).groupby("protocol"):
+    for protocol, rows in nearest_first.groupby("protocol"):
         if protocol != run["protocol"]:
             yield f"Same point with {protocol_name(str(protocol))}", rows["run_id"].iloc[0]
 
@@ -248,10 +251,10 @@ def _badge(warnings: pd.DataFrame, column: str) -> Iterator[Any]:
 # --- Figures ------------------------------------------------------------------------------------
 
 
-def _figures(
-    path: Path, one_run: pd.DataFrame, tables_over_time: Mapping[str, pd.DataFrame]
-) -> Iterator[Any]:
-    """Yield the figures for which a run has data. `one_run` is a table with only that run."""
+def _figures(own: Sweep, tables_over_time: Mapping[str, pd.DataFrame]) -> Iterator[Any]:
+    """Yield the figures for which a run has data. `own` is a sweep of only that run."""
+    path, one_run = own.folder, own.all_runs
+    assert path is not None
     run = one_run.iloc[0]
     timeline = tables_over_time["timeline"]
     latency = tables_over_time["latency"]
@@ -275,13 +278,12 @@ def _figures(
         read = partial(store.placement, path, [run["run_id"]])
         yield graph_by("placement", placement, lambda: placement(run, read()))
     if has_breakdown(one_run[is_valid(one_run) & ~(one_run["overloaded"] > 0)]):
-        yield graph_by(
-            "breakdown", latency_breakdown, partial(draw, latency_breakdown, path, one_run)
-        )
-    if len(usage_by_run(one_run, counters)):
+        yield graph_of("breakdown", latency_breakdown, one_run, own.stored("phases"))
+    if (counters["host"] >= 0).any():
         yield graph_of("hosts", usage_of_hosts, one_run, counters)
-    if len(served_by_run(one_run, counters)) > 1:
-        yield graph_of("service", service_by_host, one_run, counters)
+    stored_counters = StoredTable.of(counters)
+    if len(stored_counters.analysed(served_by_run, one_run)) > 1:
+        yield graph_of("service", service_by_host, one_run, stored_counters)
     if len(latency):
         yield graph_of("distribution", latency_distribution, run, latency, timeline)
 
@@ -298,20 +300,24 @@ def _events_table(run: "pd.Series[Any]", events: pd.DataFrame) -> Any:
 # --- Configuration ------------------------------------------------------------------------------
 
 
-def _configuration(run: "pd.Series[Any]") -> Any:
+def _configuration(run: "pd.Series[Any]", chosen: Collection[str]) -> Any:
     """Return folded tables with the settings of a run, and with all that it has recorded."""
-    changed = []
-    unchanged = []
+    asked, by_paxoscope, unchanged = [], [], []
     for key, default in msgspec.structs.asdict(RunConfig()).items():
-        value = format_value(run[key])
-        if run[key] == default:
-            unchanged.append([key, value, DECLARED[key].description])
+        value, description = format_value(run[key]), DECLARED[key].description
+        if key in chosen:
+            by_paxoscope.append([key, value, description])
+        elif run[key] == default:
+            unchanged.append([key, value, description])
         else:
-            changed.append([key, value, format_value(default), DECLARED[key].description])
+            asked.append([key, value, format_value(default), description])
     versions = [key for key in run.index if str(key).endswith("_version")]
-    open_title = "Configuration: changed settings"
-    tables = {
-        open_title: table(["setting", "value", "default", "description"], changed),
+    open_title = "Configuration: asked settings"
+    tables = {open_title: table(["setting", "value", "default", "description"], asked)}
+    if by_paxoscope:
+        heading = ["setting", "value", "description"]
+        tables["Configuration: chosen by Paxoscope"] = table(heading, by_paxoscope)
+    tables |= {
         "Configuration: default settings": table(["setting", "value", "description"], unchanged),
         "Verdict": _columns_table(run, [key for key in _VERDICT_COLUMNS if key in run]),
         "Provenance": _columns_table(run, [*_PROVENANCE_COLUMNS, *MACHINE_COLUMNS, *versions]),

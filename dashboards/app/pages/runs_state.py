@@ -15,6 +15,7 @@ from experiments.suite.overrides import as_list
 
 PROTOCOL = "protocol"
 LINEAR, LOGARITHMIC = "linear", "log"
+ALL_SETTINGS = "all"
 
 
 @dataclass(frozen=True)
@@ -36,6 +37,8 @@ class RunsState:
     """The setting values to draw, each as in "replicas=5"."""
     filters: str = ""
     """The filters of the table's columns, as JSON."""
+    settings: str = ""
+    """`ALL_SETTINGS` if the table also shows the settings that Paxoscope chose."""
     ticked: tuple[str, ...] = ()
     """The ids of the ticked rows of the table. If there are any, only these are drawn."""
 
@@ -61,6 +64,7 @@ class RunsState:
             "x_axis": {*METRICS, *KEYS},
             "y": {*METRICS, *SETTINGS},
             "percentile": LATENCIES,
+            "settings": (ALL_SETTINGS,),
             **dict.fromkeys(("columns", "rows"), KEYS),
             **dict.fromkeys(("x_scale", "y_scale"), (LINEAR, LOGARITHMIC)),
         }

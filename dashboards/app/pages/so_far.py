@@ -8,6 +8,7 @@ start the measured and the modelled reproduction, until each exists.
 import os
 from collections.abc import Sequence
 from typing import Any
+from urllib.parse import urlencode
 
 import dash_mantine_components as dmc
 from dash import html
@@ -25,8 +26,11 @@ from experiments.suite.evaluations import DEFAULT, EVALUATIONS
 def results_layout(results: ResultIndex, query: str) -> Any:
     """Return the first page: a sweep, or the welcome if there is none."""
     running = activity.running_commands(results)
-    if results.is_empty and not running and not following.requested_folder(query):
-        return start.welcome(results, running)
+    if not running and not following.requested_folder(query):
+        if stopped := activity.stopped_before_first_run(results):
+            query = f"{query}&{urlencode({'folder': stopped})}"
+        elif results.is_empty:
+            return start.welcome(results, running)
     return results_page.layout(results, query)
 
 

@@ -5,6 +5,7 @@ request may hold anything. The callbacks exist only on a server that may start s
 """
 
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import islice
 from typing import Any
 
 import dash_mantine_components as dmc
@@ -40,6 +41,11 @@ from experiments.schema.rows import IN_LAST_SUITE
 from experiments.suite import AUTO
 from experiments.suite.definition import split_description
 from experiments.suite.subjects import ON_CLUSTER, suites_by_subject
+from experiments.text.capacities import CAPACITIES_TITLE, computed_capacities
+from experiments.text.chosen_text import chosen_words
+
+_CAPACITIES_MAX = 48
+"""The form computes capacities after every edit, so it stops at this many."""
 
 _ENTRIES = {"entry": ALL}
 _FORM = (State("form-origin", "data"), State(_ENTRIES, "id"), State(_ENTRIES, "value"))
@@ -219,6 +225,7 @@ def _summary() -> Any:
         html.Div(id="form-refusal"),
         dmc.Stack(buttons, gap="xs"),
         note(limits, fz="xs"),
+        html.Div(id="form-capacities"),  # Below the buttons, which must not move when it arrives.
         html.Details([html.Summary("The suite as TOML"), html.Pre(id="form-toml")]),
     ]
     label: Any = {"aria-label": "Summary"}
@@ -292,7 +299,7 @@ def _connect_review(app: Dash, results: ResultIndex) -> None:
                 *_cluster_alerts(form.review),
                 *_hardware_alert(results, form),
             ],
-            suite.to_toml() if suite else "",
+            suite.as_asked().to_toml() if suite else "",
             suite is None,
             form.edited_query.text,
             *profiles.filled_in(form.review).values(),
@@ -302,28 +309,30 @@ def _connect_review(app: Dash, results: ResultIndex) -> None:
     @app.callback(
         Output("form-time", "children"),
         Output("form-start", "disabled"),
+        Output("form-capacities", "children"),
         Input("form-edited", "data"),
         Input("form-commands", "n_clicks"),
         *_FORM,
         running=following.one_at_a_time("form-commands"),
     )
-    def show_time(_edited: object, _commands: object, *state: Any) -> tuple[list[Any], bool]:
+    def show_time(_edited: object, _commands: object, *state: Any) -> tuple[Any, bool, Any]:
         running = activity.running_commands(results)
         notices = list(map(running_notice, activity.blocking(running)))
         try:
             result = _Form(results, *state).review
             if result.suite is None or result.destination is None:
-                return notices, True
+                return notices, True, None
             time_s = size.checked_time_s(result.suite, result.destination)
         except InputError as error:
-            return [dmc.Text(str(error), size="sm", className="form-error"), *notices], True
+            return [dmc.Text(str(error), size="sm", className="form-error"), *notices], True, None
         text = explanations.time_text(
             result.suite, result.destination, time_s, is_job=result.is_job
         )
         others = activity.blocking(running, result.destination.folder, is_job=result.is_job)
         lacks_cluster = result.is_job and result.cluster and result.cluster.why_unavailable
         is_disabled = bool(others or lacks_cluster) or not time_s
-        return [dmc.Text(text, fw=600), *map(running_notice, others)], is_disabled
+        parts = [dmc.Text(text, fw=600), *map(running_notice, others)]
+        return parts, is_disabled, list(_capacities(result))
 
 
 def _connect_buttons(app: Dash, results: ResultIndex) -> None:
@@ -355,7 +364,9 @@ def _connect_buttons(app: Dash, results: ResultIndex) -> None:
         except InputError:
             return no_update
         return (
-            {"content": suite.to_toml(), "filename": f"{suite.name}.toml"} if suite else no_update
+            {"content": suite.as_asked().to_toml(), "filename": f"{suite.name}.toml"}
+            if suite
+            else no_update
         )
 
     @app.callback(
@@ -411,10 +422,32 @@ def _size_and_errors(form: _Form) -> Iterator[Any]:
     else:
         yield dmc.Text(explanations.runs_text(result.suite), fz="xl", fw=700)
         yield note(explanations.describe_factors(result.suite))
+        if words := chosen_words(result.suite.chosen):
+            yield note(f"Paxoscope chooses {words}.", mt=6)
     for key in result.errors:
         yield dmc.Text(_describe_error(result, key, form), size="sm", className="form-error")
     for text in explanations.notes(form.origin, result):
         yield note(text, mt=6)
+
+
+def _capacities(result: Review) -> Iterator[Any]:
+    """Yield a table with the computed capacity and bottleneck of each modelled point."""
+    assert result.suite is not None
+    assert result.destination is not None
+    points = result.points
+    if result.suite.searches_peaks:  # The search chooses the batches, which change the capacity.
+        points = [run.config for run in size.missing_runs(result.suite, result.destination)]
+    capacities = list(islice(computed_capacities(result.suite, points), _CAPACITIES_MAX + 1))
+    if not capacities:
+        return
+    rows = [
+        html.Tr([html.Td([point, html.Small(bottleneck)]), html.Td(f"{rate} requests/s")])
+        for point, rate, bottleneck in capacities[:_CAPACITIES_MAX]
+    ]
+    yield dmc.Text(CAPACITIES_TITLE, size="sm", fw=600)
+    yield html.Div(html.Table(html.Tbody(rows)), className="form-capacities", tabIndex="0")
+    if len(capacities) > _CAPACITIES_MAX:
+        yield note("paxoscope run --dry-run lists more points.", fz="xs")
 
 
 def _doubt_alerts(doubted: Mapping[str, str]) -> Iterator[Any]:

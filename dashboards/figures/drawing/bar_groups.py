@@ -49,15 +49,15 @@ def measured_bars(
     bars: pd.DataFrame, measure: str, hovers: Sequence[str], *, is_horizontal: bool = False
 ) -> go.Bar:
     """Return a bar with its error bar for each point, at the name of its group."""
-    values = bars[measure]
+    values, groups = bars[measure].to_numpy(), bars["group"].to_numpy()
     errors = theme.interval(bars, measure)
     attributes = marker_attributes(bars, hovers)
     are_upper_bounds = [Estimate.of(point, measure).may_be_lower for point in points_in(bars)]
     if any(are_upper_bounds):
         attributes["marker_pattern"] = theme.hatching(are_upper_bounds)
     if is_horizontal:
-        return go.Bar(x=values, y=bars["group"], error_x=errors, orientation="h", **attributes)
-    return go.Bar(x=bars["group"], y=values, error_y=errors, **attributes)
+        return go.Bar(x=values, y=groups, error_x=errors, orientation="h", **attributes)
+    return go.Bar(x=groups, y=values, error_y=errors, **attributes)
 
 
 def bar_labels(bars: pd.DataFrame, measure: str) -> go.Scatter:

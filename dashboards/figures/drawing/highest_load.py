@@ -65,7 +65,8 @@ def place_at_own_rates(runs: pd.DataFrame, view: View) -> Layout:
 def with_drawn_runs(figure: go.Figure, layout: Layout) -> go.Figure:
     """Record in a figure which runs it shows, for its caption."""
     run_ids = sorted(layout.points["run_id"])
-    return figure.update_layout(meta={**facts_of(figure), "run_ids": run_ids})
+    figure.layout.meta = {**facts_of(figure), "run_ids": run_ids}
+    return figure
 
 
 def has_one_load(layout: Layout) -> bool:

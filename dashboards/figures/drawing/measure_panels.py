@@ -58,20 +58,25 @@ def measure_panels(
     further: Mapping[str, str],
     *,
     against: ThroughputAxis | None = None,
+    has_intervals: bool = False,
 ) -> go.Figure:
     """Plot a measure of points vs. their setting, or `against` their throughput.
 
-    `further` has the name and the column of each percentile drawn above it. For throughputs, the
-    points need the columns of `with_roles`.
+    `further` has the name and the column of each percentile drawn above it, with error bars if it
+    `has_intervals`. For throughputs, the points need the columns of `with_roles`.
     """
     x = against or SettingAxis(layout)
     columns = [measure, *further.values()]
     limit_ms = p99_limit_ms(layout.points) if against and P99 in columns else 0.0
     guides = limit_line.limits_ms(layout.points) if limit_ms else []
-    y_axes = measure_axes(layout, columns, guides, has_lines=x.has_scale, subject=subject)
+    with_intervals = list(further.values()) if has_intervals else []
+    drawn = [*columns, *(f"{column}_high" for column in with_intervals)]
+    y_axes = measure_axes(layout, drawn, guides, has_lines=x.has_scale, subject=subject)
     # Bars need a zero, which a logarithmic axis lacks.
     has_bars = not x.has_scale and all(y.get("type") != "log" for y, _ in y_axes)
-    drawing = _Drawing(layout, x, measure, further, limit_ms, has_bars=has_bars)
+    drawing = _Drawing(
+        layout, x, measure, further, limit_ms, has_bars=has_bars, has_intervals=has_intervals
+    )
     subplots = []
     for panel, (y, y_scale) in zip(layout.panels, y_axes, strict=True):
         place = panel.row, panel.column, panel.labels
@@ -79,7 +84,7 @@ def measure_panels(
     explained = list(drawing.explanations([t for each in subplots for t in each.traces]))
     rows, _ = layout.shape
     mode = "group" if x.has_groups else "overlay"
-    return draw_grid(
+    figure = draw_grid(
         title,
         layout,
         subplots,
@@ -92,6 +97,10 @@ def measure_panels(
         bargap=0.25,
         scattergap=0.25,
     )
+    if further:  # For the figure's CSV, whose curves would otherwise not name their percentile.
+        solid = "median" if measure == MEDIAN else measure_name(measure)
+        figure.layout.meta = {**figure.layout.meta, "main_measure": solid}
+    return figure
 
 
 class _Drawing:
@@ -104,7 +113,9 @@ class _Drawing:
         limit_ms: float,
         *,
         has_bars: bool,
+        has_intervals: bool,
     ) -> None:
+        self._has_intervals = has_intervals
         self._limit_ms = limit_ms
         is_curve = isinstance(x, ThroughputAxis)
         self._rate_rps = OperatingPoint.of(layout.points).rate_rps if is_curve else 0.0
@@ -286,6 +297,7 @@ class _Drawing:
             "line": _FURTHER_LINE | colour,
             "marker": _FURTHER_MARK | colour | {"line": {"width": 2, **colour}},
             "name": f"{curve.name}, {name}",
+            **({"error_y": theme.interval(curve.rows, column)} if self._has_intervals else {}),
         }
 
     def _overloads(self, curve: Curve, cells: Sequence[Cell], y: Json) -> Json:

@@ -13,6 +13,7 @@ from dashboards.figures.drawing.grid import Json
 from dashboards.figures.drawing.guides import guide, halo, legend_entry
 from experiments.analysis import INTERPOLATED, READING, Cell, Estimate
 from experiments.schema import THROUGHPUT
+from experiments.text import measure_name
 
 RATE_LINE = "rate"
 SIGN = "interpolated"
@@ -32,7 +33,8 @@ def discs(curve: Curve, measure: str, colour: str) -> Iterator[Json]:
         if not (rate.is_interpolated or latency.is_interpolated):
             yield halo(x, y, colour).to_plotly_json()
             continue
-        yield halo(x, y, colour, f"{curve.name}, {SIGN}").to_plotly_json()
+        disc = halo(x, y, colour, f"{curve.name}, {measure_name(measure)}, {SIGN}")
+        yield disc.to_plotly_json() | {"meta": (INTERPOLATED,)}  # For the figure's CSV.
         yield _labels([x], [y], [f"{INTERPOLATED}<br> "], "top center", colour)  # Above the disc.
 
 

@@ -81,7 +81,7 @@ def first_figures(sweep: Sweep, table: ComparisonTable) -> list[FigureChoice]:
 
 def measure_figures(sweep: Sweep, question: Question) -> list[FigureChoice]:
     """Return the figure of the main measure's absolute values, and the one that goes beside it."""
-    is_usual = question.subject == Question.of(sweep.points).subject
+    is_usual = question.subject == sweep.table().question.subject
     options: dict[str, Any] = {} if is_usual else {"subject": question.subject}
     chosen = OperatingPoint.chosen_for(sweep.points)
     options |= chosen.options if chosen else {}
@@ -118,13 +118,10 @@ def further_figures(
 
     With the settings of a map's `cell`, the cards show only that cell.
     """
-    all_points = sweep.points if sweep.p99_ms_max == math.inf else aggregate_repeats(sweep.runs)
     left_out: set[object] = {*CARDS, latency_by_region, latency_by_throughput}
-    # Curves by client count add nothing if they are single markers, or all on the first screen.
-    has_curves = has_curves_by_clients(sweep.points)
-    if not (has_curves and headline.place(sweep.points, table.question).printed):
-        left_out.update(BY_CLIENTS)
-    plots = [plot for plot in of_report(all_points, sweep.p99_ms_max) if plot not in left_out]
+    plots = [plot for plot in sweep.once(_of_report) if plot not in left_out]
+    if not set(plots).isdisjoint(BY_CLIENTS) and not _adds_curves_by_clients(sweep, table):
+        plots = [plot for plot in plots if plot not in BY_CLIENTS]
     cards = list(card_figures(sweep))
     if cell:
         where = {key: AUTO if value == CHOSEN else value for key, value in cell.items()}
@@ -132,6 +129,21 @@ def further_figures(
     if _pools_regions(sweep, table.question):
         plots.insert(0, latency_by_region)
     return [*cards, *map(FigureChoice, plots)]
+
+
+def _of_report(sweep: Sweep) -> list[theme.FigureType[...]]:
+    points = sweep.points if sweep.p99_ms_max == math.inf else aggregate_repeats(sweep.runs)
+    return list(of_report(points, sweep.p99_ms_max))
+
+
+def _adds_curves_by_clients(sweep: Sweep, table: ComparisonTable) -> bool:
+    """Return False if such curves are single markers, or all on the first screen."""
+    has_curves = sweep.once(_has_curves_by_clients)
+    return has_curves and bool(headline.place(sweep.points, table.question).printed)
+
+
+def _has_curves_by_clients(sweep: Sweep) -> bool:
+    return has_curves_by_clients(sweep.points)
 
 
 def card_figures(sweep: Sweep) -> Iterator[FigureChoice]:

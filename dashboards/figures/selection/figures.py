@@ -1,5 +1,6 @@
 """Finds the figures that can be drawn from a result folder, and draws one by its name."""
 
+from collections.abc import Iterator
 from pathlib import Path
 
 import pandas as pd
@@ -16,9 +17,8 @@ from dashboards.figures.ratio_maps import gain_map
 from dashboards.figures.selection.choices import card_figures, first_figures
 from dashboards.figures.selection.questions import LATENCY_CURVES, of_report
 from dashboards.figures.style import theme
-from experiments.analysis import OperatingPoint, Sweep, aggregate_repeats
+from experiments.analysis import OperatingPoint, Sweep
 from experiments.errors import InputError
-from experiments.schema import is_valid
 from experiments.storage import read_runs
 from experiments.suite import one_of
 
@@ -42,25 +42,12 @@ def names(folder: Path, runs: pd.DataFrame | None = None) -> list[str]:
     The figures of the first screen come first, and then the others of the report. The list is
     empty if no run is valid. Raises ResultsError if the runs cannot be read.
     """
-    if runs is None:
-        runs = read_runs(folder)
-    points = aggregate_repeats(runs)
-    if points.empty:
-        return []
-    sweep = Sweep(runs, folder, points)
-    plots = []
-    if len(sweep.points):
-        table = sweep.table()
-        plots = [each.plot for each in first_figures(sweep, table)]
-        plots += [headline.throughput, headline.latency]
-        plots += [host_usage] if largest_speedup(table) else []
-    plots += of_report(points, sweep.p99_ms_max)
-    if len(sweep.points):
-        if has_latency(sweep.points) and any(row.loads for row in sweep.table().folded):
-            plots.append(latency_by_throughput)
-        plots += [each.plot for each in card_figures(sweep)]
-    plots += [entry.plot for entry in CATALOGUE.values() if entry.applies_to(points)]
-    return list(dict.fromkeys(plot.__name__ for plot in plots))
+    return names_of(Sweep(read_runs(folder) if runs is None else runs, folder))
+
+
+def names_of(sweep: Sweep) -> list[str]:
+    """Return the `names` for a sweep that has a folder."""
+    return list(dict.fromkeys(plot.__name__ for plot in _suitable(sweep)))
 
 
 def figure(
@@ -75,10 +62,16 @@ def figure(
     Without a `view`, its fields can be among the `options`, like an `OperatingPoint`'s. Raises
     InputError if they or the figure do not apply, or ResultsError if a table cannot be read.
     """
-    if runs is None:
-        runs = read_runs(folder)
-    runs = Sweep(runs, folder).at(OperatingPoint.taken_from(options)).all_runs
-    entry = CATALOGUE[_checked_name(folder, name, runs)]
+    sweep = Sweep(read_runs(folder) if runs is None else runs, folder)
+    return figure_of(sweep, name, view, **options)
+
+
+def figure_of(
+    sweep: Sweep, name: str = "", view: View | None = None, /, **options: object
+) -> go.Figure:
+    """Draw a `figure` of a sweep that has a folder, reusing what the sweep has computed."""
+    sweep = sweep.at(OperatingPoint.taken_from(options))
+    entry = CATALOGUE[_checked_name(sweep, name)]
     if not name and entry.plot is gain_map and (view or options.keys() - entry.options):
         entry = entry_of(headline.throughput)  # A map has no panels or scales to choose.
     name = entry.plot.__name__
@@ -91,27 +84,43 @@ def figure(
         if key not in entry.options:
             known = dict.fromkeys([*entry.options, *entry.choices, "where"])
             raise InputError(f"figure {name!r}: option {key!r}: {one_of(key, known)}")
-    return entry.draw(folder, runs, view, **options)
+    return entry.draw_all(sweep, view, **options)
 
 
-def draw(plot: theme.FigureType[...], folder: Path, runs: pd.DataFrame) -> go.Figure:
-    """Draw a figure from some runs of a result folder. Raises as `figure` does."""
-    return entry_of(plot).draw(folder, runs)
+def _suitable(sweep: Sweep) -> Iterator[theme.FigureType[...]]:
+    """Yield the figures of `names`, some repeatedly. The later ones take longer to decide."""
+    points = sweep.all_points
+    if points.empty:
+        return
+    if len(sweep.points):
+        table = sweep.table()
+        yield from (each.plot for each in first_figures(sweep, table))
+        yield from (headline.throughput, headline.latency)
+        if largest_speedup(table):
+            yield host_usage
+    yield from sweep.once(_of_report)
+    if len(sweep.points):
+        if has_latency(sweep.points) and any(row.loads for row in sweep.table().folded):
+            yield latency_by_throughput
+        yield from (each.plot for each in card_figures(sweep))
+    yield from (entry.plot for entry in CATALOGUE.values() if entry.applies_to(points))
 
 
-def _checked_name(folder: Path, name: str, runs: pd.DataFrame) -> str:
+def _of_report(sweep: Sweep) -> list[theme.FigureType[...]]:
+    return list(of_report(sweep.all_points, sweep.p99_ms_max))
+
+
+def _checked_name(sweep: Sweep, name: str) -> str:
     """Return a figure's name, by default the first. Raise InputError if it does not apply."""
-    if not is_valid(runs).any():
-        raise InputError(f"{folder}: no run is valid, so there is nothing to draw")
-    if name in BY_NAME_ONLY:
-        return name
-    points = aggregate_repeats(runs)
-    if name in CATALOGUE and CATALOGUE[name].applies_to(points):
+    points = sweep.all_points
+    if points.empty:
+        raise InputError(f"{sweep.folder}: no run is valid, so there is nothing to draw")
+    if name in BY_NAME_ONLY or (name in CATALOGUE and CATALOGUE[name].applies_to(points)):
         return name  # This avoids computing the comparison table.
-    suitable = names(folder, runs)
-    name = name or suitable[0]
+    for plot in _suitable(sweep):
+        if name in ("", plot.__name__):
+            return plot.__name__
     # Empty figures are not offered, but a program that names one still gets it.
-    is_empty = not has_latency(points) and name in (plot.__name__ for plot in LATENCY_CURVES)
-    if name not in suitable and not is_empty:
-        raise InputError(f"{folder}: figure {name!r}: {one_of(name, suitable)}")
+    if has_latency(points) or name not in (plot.__name__ for plot in LATENCY_CURVES):
+        raise InputError(f"{sweep.folder}: figure {name!r}: {one_of(name, names_of(sweep))}")
     return name

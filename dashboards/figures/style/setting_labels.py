@@ -8,7 +8,8 @@ from experiments.storage import CONFIGURATION_COLUMNS, protocol_name
 from experiments.suite import IMPLIED, default_settings, derived_defaults
 from experiments.text import format_value, setting_phrase
 
-_SETTINGS = [key for key in CONFIGURATION_COLUMNS if key not in ("tuned", "planned", "peak_role")]
+_OF_PLANNER = ("tuned", "planned", "fitted", "peak_role")
+_SETTINGS = [key for key in CONFIGURATION_COLUMNS if key not in _OF_PLANNER]
 
 
 def repeat_name(number: int) -> str:

@@ -39,8 +39,8 @@ def two_columns(title: str, rows: int, *, gap_pixels: int, spacing: float) -> go
 
 def legend_above(figure: go.Figure, row: int, column: int) -> dict[str, Any]:
     """Return a horizontal legend above a panel. It is aligned with the panel's outer edge."""
-    left, right = next(figure.select_xaxes(row=row, col=column)).domain
-    _, top = next(figure.select_yaxes(row=row, col=column)).domain
+    x_axis, y_axis = figure.get_subplot(row, column)
+    (left, right), (_, top) = x_axis.domain, y_axis.domain
     return {
         "x": left if column == 1 else right,
         "xanchor": "left" if column == 1 else "right",
@@ -56,6 +56,8 @@ def legend_above(figure: go.Figure, row: int, column: int) -> dict[str, Any]:
 def line_over_time(x: Any, y: Any, name: str, look: Mapping[str, Any]) -> go.Scatter:
     """Return a line whose hover label has its name, the time and the value."""
     hover = f"{name}, %{{x:.2f}} s: %{{y:,.3~r}}<extra></extra>"
+    # Plotly is slow to convert pandas' types. Lists stay, because a browser can extend only those.
+    x, y = (each if isinstance(each, list) else np.asarray(each) for each in (x, y))
     return go.Scatter(x=x, y=y, name=name, line=look, hovertemplate=hover, **line_with_gaps(y))
 
 

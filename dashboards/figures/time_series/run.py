@@ -4,6 +4,7 @@ The section Panels computes the lines of each `TimePanel`, and the section Drawi
 figure. The data comes from the tables `timeline`, `latency`, `counters` and `events`.
 """
 
+from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Any, Literal, NamedTuple
 
@@ -88,16 +89,18 @@ def run_over_time(
     not empty.
     """
     end_s = float(timeline["time_s"].max())
+    start_s, _ = measured_window(as_run(run))
+    span_s = -start_s, end_s - start_s  # As in all figures and tables, the window begins at 0.
     client_panels = _client_panels(run, timeline, latency, counters)
     host_panels = _host_panels(run, counters, end_s)
     panel_rows = [*zip(client_panels, host_panels, strict=True), *_group_panels(run, counters)]
     figure = two_columns(run_over_time.title, len(panel_rows), gap_pixels=44, spacing=0.14)
     for row, panel_row in enumerate(panel_rows, start=1):
         for column, panel in enumerate(panel_row, start=1):
-            _add_panel(figure, panel, row, column, end_s)
+            _add_panel(figure, panel, row, column, span_s)
     _mark_events_and_phases(figure, run, events, end_s, panel_count=2 * len(panel_rows))
-    figure.update_xaxes(range=[0, end_s])
-    return figure.update_xaxes(title_text="Time since load start (s)", row=len(panel_rows))
+    figure.update_xaxes(range=span_s)
+    return figure.update_xaxes(title_text="Time in the measurement window (s)", row=len(panel_rows))
 
 
 def _mark_events_and_phases(
@@ -110,14 +113,17 @@ def _mark_events_and_phases(
         as_run(whole_run), events, names_leader=has_single_leader(as_run(run))
     )
     _, top_of_first_panel = figure.layout.yaxis.range
-    figure.add_trace(event_markers(run_events, top_of_first_panel), row=1, col=1)
-    for text in event_texts(run_events, end_s, gap_pixels=_LEGEND_PIXELS):
-        figure.add_annotation(text)
-    all_panels = [whole_panel(number) for number in range(1, panel_count + 1)]
     start_s, length_s = measured_window(as_run(run))
-    window_s = start_s, start_s + length_s
+    in_window = [event._replace(time_s=event.time_s - start_s) for event in run_events]
+    figure.add_trace(event_markers(in_window, top_of_first_panel), row=1, col=1)
+    for text in event_texts(run_events, end_s, gap_pixels=_LEGEND_PIXELS):
+        figure.add_annotation(text | {"x": text["x"] - start_s})
+    all_panels = [whole_panel(number) for number in range(1, panel_count + 1)]
+    shapes = phase_shapes(all_panels, (start_s, start_s + length_s), end_s, run_events)
     # Added together, because Plotly takes quadratic time to add them one by one.
-    figure.update_layout(shapes=list(phase_shapes(all_panels, window_s, end_s, run_events)))
+    figure.layout.shapes = [
+        shape | {"x0": shape["x0"] - start_s, "x1": shape["x1"] - start_s} for shape in shapes
+    ]
 
 
 # --- Panels -------------------------------------------------------------------------------------
@@ -179,8 +185,9 @@ def _gauge(
 ) -> "pd.Series[float]":
     """Return the sum or maximum of a gauge over the actors of all hosts, at the end of each bin."""
     # Unlike a look-up, `reindex` allows for a column that these counters lack.
-    samples = _host_counters(counters).reindex(columns=["actor", "bin", column]).dropna()
-    by_actor = samples.pivot_table(index="bin", columns="actor", values=column, aggfunc="last")
+    samples = _host_counters(counters.reindex(columns=["host", "actor", "bin", column])).dropna()
+    last_samples = samples.drop_duplicates(["bin", "actor"], keep="last")
+    by_actor = last_samples.pivot(index="bin", columns="actor", values=column)
     # A busy actor can report up to two bins late, so its last value fills such a gap. The limit
     # keeps the last value of a crashed actor from counting forever.
     combined: pd.Series[float] = by_actor.ffill(limit=2).agg(over_actors, axis=1)
@@ -258,25 +265,23 @@ def _rates_by_host(
     """Return each host's counter rate per second in each bin, times `factor`."""
     edges_s: _Floats = np.arange(round(end_s / BIN_S) + 1) * np.float64(BIN_S)
     middles_s = edges_s[1:] - BIN_S / 2
-    rates = {}
-    for host, rows in _host_counters(counters).groupby("host"):
-        by_actor = [
-            _cumulative_counter(actor, column, edges_s) for _, actor in rows.groupby("actor")
-        ]
-        per_s = np.diff(np.sum(by_actor, axis=0)) * factor / BIN_S
-        rates[int(str(host))] = pd.Series(per_s, index=middles_s)
-    return rates
+    samples = _host_counters(counters.reindex(columns=["host", "actor", "time_s", column]))
+    totals: defaultdict[int, _Floats] = defaultdict(lambda: np.zeros(len(edges_s)))
+    for (host, _), rows in samples.sort_values("time_s").fillna(0.0).groupby(["host", "actor"]):
+        totals[int(str(host))] += _cumulative_counter(rows, column, edges_s)
+    return {
+        host: pd.Series(np.diff(total) * factor / BIN_S, index=middles_s)
+        for host, total in totals.items()
+    }
 
 
-def _cumulative_counter(actor: pd.DataFrame, column: str, edges_s: _Floats) -> _Floats:
-    """Return the cumulative counter of one actor at the times `edges_s`.
+def _cumulative_counter(rows: pd.DataFrame, column: str, edges_s: _Floats) -> _Floats:
+    """Return the cumulative counter of one actor at the times `edges_s`, given its rows in order.
 
     Each row covers the time since the previous row, and the first row covers one bin. The count is
     spread evenly over this time.
     """
-    rows = actor.sort_values("time_s")
-    ends_s = rows["time_s"].to_numpy(np.float64)
-    counted = rows.reindex(columns=[column])[column].fillna(0.0).to_numpy(np.float64)
+    ends_s, counted = rows["time_s"].to_numpy(np.float64), rows[column].to_numpy(np.float64)
     so_far: _Floats = np.interp(edges_s, [ends_s[0] - BIN_S, *ends_s], [0.0, *counted.cumsum()])
     return so_far
 
@@ -284,12 +289,18 @@ def _cumulative_counter(actor: pd.DataFrame, column: str, edges_s: _Floats) -> _
 # --- Drawing ------------------------------------------------------------------------------------
 
 
-def _add_panel(figure: go.Figure, panel: TimePanel, row: int, column: int, end_s: float) -> None:
-    """Draw a panel with a legend of its own, and with its capacity if its lines come near that."""
+def _add_panel(
+    figure: go.Figure, panel: TimePanel, row: int, column: int, span_s: tuple[float, float]
+) -> None:
+    """Draw a panel with a legend of its own, and with its capacity if its lines come near that.
+
+    The panel's lines count from the start of the load, which the axis has at `span_s[0]`.
+    """
     number = 2 * (row - 1) + column
     legend = f"legend{number}" if number > 1 else "legend"
     for line in panel.lines:
         line.legend = legend
+        line.x = np.round(np.asarray(line.x, np.float64) + span_s[0], 6)
     figure.add_traces(list(panel.lines), rows=row, cols=column)
     if not panel.lines and panel.placeholder:
         theme.add_placeholder_text(figure, panel.placeholder, row, column)
@@ -297,11 +308,11 @@ def _add_panel(figure: go.Figure, panel: TimePanel, row: int, column: int, end_s
     highest = float(np.nanmax(values))
     if highest >= _NEAR_SHARE * panel.capacity:
         name = f"{panel.capacity_name}: {format_three_digits(panel.capacity)}"
-        limit = guide([0, end_s], [panel.capacity] * 2, name, line={"dash": "dash", "width": 1})
+        limit = guide(span_s, [panel.capacity] * 2, name, line={"dash": "dash", "width": 1})
         figure.add_trace(limit.update(legend=legend, showlegend=True), row=row, col=column)
         highest = max(highest, panel.capacity)
-    figure.update_yaxes(_axis(panel, values[values > 0], highest), row=row, col=column)
-    figure.update_layout({legend: legend_above(figure, row, column)})
+    figure.get_subplot(row, column).yaxis.update(_axis(panel, values[values > 0], highest))
+    figure.layout[legend] = legend_above(figure, row, column)
 
 
 def _axis(panel: TimePanel, positive_values: _Floats, highest: float) -> dict[str, Any]:

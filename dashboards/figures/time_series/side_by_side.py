@@ -32,7 +32,7 @@ _EVENT_LINES = {
 @theme.plot(
     "Throughput and latency over time",
     "With repeats, each line shows the run with the longest downtime. Latency has gaps while no "
-    "client gets a reply.",
+    "client gets a reply. Vertical lines have the colour of their run.",
     caption=f"Throughput and p99 latency over time, in {1000 * BIN_S:g} ms bins. {{faults}} "
     f"Vertical lines mark these events. {{worst_runs}}",
 )
@@ -57,7 +57,7 @@ def faults_over_time(
     for row, (measure, y) in enumerate({THROUGHPUT: rates, P99: latencies}.items()):
         for column, panel in enumerate(layout.panels):
             traces = [_line(curve, bins[_run_id(curve)], measure) for curve in panel.curves]
-            traces += _event_lines([e for c in panel.curves for e in events_by_run[_run_id(c)]], y)
+            traces += _event_lines([(c, events_by_run[_run_id(c)]) for c in panel.curves], y)
             labels = () if row else panel.labels
             x = time | {"showgrid": False}
             subplots.append(Subplot(row, column, labels, traces, x, y, "time", measure))
@@ -88,11 +88,21 @@ def _line(curve: Curve, bins: pd.DataFrame, measure: str) -> Json:
     }
 
 
-def _event_lines(events: Sequence[Event], y: Json) -> Iterator[Json]:
-    """Yield a vertical line for each time with a fault or a repair."""
+def _event_lines(curves: Sequence[tuple[Curve, Sequence[Event]]], y: Json) -> Iterator[Json]:
+    """Yield a vertical line for each fault and repair, in the colour of its curve."""
     ends = np.power(10, y["range"]) if y.get("type") == "log" else np.array(y["range"])
-    marked = {(each.time_s, FAULT_LABEL) for each in events if each.is_fault}
-    marked |= {(each.time_s, _REPAIR_LABEL) for each in events if each.kind in _REPAIRS}
-    for time_s, name in sorted(marked):
-        line = {"x": [time_s] * 2, "y": ends.tolist(), "mode": "lines", "line": _EVENT_LINES[name]}
-        yield {"type": "scatter", "name": name, **line, "hoverinfo": "skip", "showlegend": False}
+    for curve, events in curves:
+        marked = {(each.time_s, FAULT_LABEL) for each in events if each.is_fault}
+        marked |= {(each.time_s, _REPAIR_LABEL) for each in events if each.kind in _REPAIRS}
+        for time_s, name in sorted(marked):
+            yield {
+                "type": "scatter",
+                "mode": "lines",
+                "x": [time_s] * 2,
+                "y": ends.tolist(),
+                "line": _EVENT_LINES[name] | {"color": theme.colour(curve.protocol)},
+                "name": name,
+                "legendgroup": curve.name,
+                "hoverinfo": "skip",
+                "showlegend": False,
+            }

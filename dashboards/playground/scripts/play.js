@@ -13,6 +13,7 @@ export class Play {
             const number = content.first + at;
             return readMessage(row, number, refused.has(number), content);
         });
+        markRepeats(this.messages);
         this.hosts = Array.from({ length: content.hosts }, (_, number) => number);
         this.ordersIds = "BatchPayload" in content.kinds;
         this.captions = [...content.story, ...content.updates].sort(([one], [other]) => one - other);
@@ -154,7 +155,7 @@ function count(hosts) {
     return hosts.toString(2).replaceAll("0", "").length;
 }
 
-function readMessage(row, number, isRefused, { kinds, contents }) {
+function readMessage(row, number, isRefused, { kinds, contents, answered_ms }) {
     const [from, to, kind, size, sent, left, arrived, content] = row;
     const fields = Object.fromEntries(kinds[kind][0].map((name, at) => [name, contents[content][at]]));
     const [sender, receiver] = [readEnd(from), readEnd(to)];
@@ -180,8 +181,24 @@ function readMessage(row, number, isRefused, { kinds, contents }) {
         isLost,
         isRefused,
         isLocal,
+        // Clients test a silent host with their last request, even if that was answered.
+        isProbe: kind === "Requests" && sent > (answered_ms ?? Infinity),
+        isRepeat: false,
         isNotable: !isLocal && kind !== "Alive",
     };
+}
+
+// Acknowledgements and probes are repeated while a host is silent. Like heartbeats, they are not
+// narrated, unless one arrives after its predecessor was lost.
+function markRepeats(messages) {
+    const latest = new Map();
+    for (const message of messages.filter(({ kind, isProbe }) => kind === "BatchAck" || isProbe)) {
+        const link = JSON.stringify([message.sender, message.receiver]);
+        const before = latest.get(link);
+        message.isRepeat = JSON.stringify(before?.fields) === JSON.stringify(message.fields);
+        message.isNotable &&= !message.isRepeat || (before.isLost && !message.isLost);
+        latest.set(link, message);
+    }
 }
 
 function readEnd(address) {

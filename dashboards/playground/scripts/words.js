@@ -40,10 +40,13 @@ const relays = (m, play) => `${m.from} sends ${value(m, play)} to ${m.to}, to be
 const relayed = (m, play) => `${m.from} relays ${value(m, play)} to ${m.to}.`;
 
 const SENTENCES = {
-    Requests: (m) => `Requests go to ${m.to}: ${m.bytes}.`,
+    Requests: (m) =>
+        m.isProbe
+            ? `No request is waiting. A client repeats its answered one, to find out whether ${m.to} is back.`
+            : `Requests go to ${m.to}: ${m.bytes}.`,
     Redirect: (m) => `${m.from} is not the leader, so it redirects the clients.`,
     BatchPayload: (m) => `${m.from} ${m.are("disseminates", "disseminate")} a batch of requests to ${m.to}: ${m.bytes}.`,
-    BatchAck: (m) => `${m.from} ${m.are("acknowledges", "acknowledge")} the batch to ${m.to}.`,
+    BatchAck: (m) => `${m.from} ${m.are("acknowledges", "acknowledge")} the batch to ${m.to}${m.isRepeat ? " again" : ""}.`,
     BatchStatus: (m) => `${m.from} ${m.are("reports", "report")} to ${m.to} which replicas store the batch.`,
     Propose: (m, play) => `Phase 2a: ${m.from} proposes ${value(m, play)} in instance ${m.instance} with ballot ${m.view} to ${m.to}, ${m.bytes}.`,
     AppendEntries: (m, play) => `AppendEntries: ${m.from} sends ${entries(m, play)} to ${m.to}, ${m.bytes}.`,
@@ -106,11 +109,13 @@ export function describeLatest(play, time, letters) {
 
 // Describe messages of the same kind, sent at the same time.
 export function describe(messages, play) {
-    const [{ kind, size, fields }] = messages;
+    const [{ kind, size, fields, isProbe }] = messages;
     const [senders, receivers] = ["sender", "receiver"].map((end) => ends(messages.map((each) => each[end])));
     const isFromAll = senders.length === play.hosts.length;
     const words = {
         ...fields,
+        isProbe,
+        isRepeat: messages.every((each) => each.isRepeat),
         from: isFromAll ? "every host" : named(senders),
         to: addressed(messages, senders, receivers, play.hosts.length),
         bytes: `${bytes(size)}${receivers.length > 1 ? " each" : ""}`,
@@ -122,7 +127,7 @@ export function describe(messages, play) {
     // A protocol without our log may use our names for messages of its own.
     const known = play.has_ballots || about === null ? SENTENCES[kind] : undefined;
     const sentence = caption ? `${plain}: it ${caption}.` : (known?.(words, play) ?? `${plain}.`);
-    const lost = fate(messages, "isLost", "is lost", "are lost");
+    const lost = isProbe ? "" : fate(messages, "isLost", "is lost", "are lost");
     const refused = fate(messages, "isRefused", "will be rejected", "will be rejected");
     const ending = play.groups && "group" in fields ? ` (group ${fields.group}).` : ".";
     return sentence[0].toUpperCase() + sentence.slice(1).replace(/\.$/, ending) + lost + refused;

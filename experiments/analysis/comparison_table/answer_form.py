@@ -1,12 +1,14 @@
 """Decides which line answers a sweep, if any. `experiments.text.answer_line` writes it.
 
 There are five forms. This module has `Speedup`, `Lead`, `Enough` and `Cost`, and `ratio_map` has
-the range of a map. The list is closed. A sweep that none of them fits is answered by its figure and
-its table. An inconclusive ratio still answers the question, if no form states a clear one.
+the range of a map. Along the load, `Saturation` takes the place of `Enough`. The list is closed. A
+sweep that none of them fits is answered by its figure and its table. An inconclusive ratio still
+answers the question, if no form states a clear one.
 
 A form reads a *section* of the table: the rows that differ only in the protocol and the subject. If
 one other setting varies, the line is about its first value, provided that the sections for its
-other values agree. No form quotes a point whose throughput is unsustainable.
+other values agree. No form quotes a point whose throughput is unsustainable, and none ranks the
+protocols of a table with `machine_bound` rows.
 """
 
 from collections import defaultdict
@@ -14,17 +16,20 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from experiments.analysis.comparison_table.table import (
+    REGION,
     ComparisonTable,
     Row,
     Values,
+    is_latency,
     load_of,
 )
 from experiments.analysis.estimates.ratio import TIE_SHARE, Ratio, Verdict, compare, ranked
 from experiments.analysis.estimates.speedups import falls_short_of_peak
+from experiments.analysis.saturation import Capacity
 from experiments.analysis.variation import is_quantity
 from experiments.schema.bottleneck import is_queueing, is_unsustainable
 from experiments.schema.measures import MEDIAN, THROUGHPUT
-from experiments.schema.peak_roles import RATE
+from experiments.schema.peak_roles import RATE, is_searched_peak
 from experiments.schema.points import FOLDER
 
 _PROTOCOLS_IN_COST_MAX = 3
@@ -37,15 +42,28 @@ class Compared(NamedTuple):
     ratio: Ratio
 
 
+class Crossover(NamedTuple):
+    """Where along the load a protocol begins to lead or trail, as it does at the highest load."""
+
+    since: Row
+    reversed_at: Row | None
+    """The highest load at which the other protocol clearly leads, if there is one."""
+
+
 class Speedup(NamedTuple):
-    """The ratio of a protocol to the first one, at one or both ends of the subject."""
+    """The ratio of a protocol to the first one, at one or both ends of the subject.
+
+    Along the load, the highest comes first, and a `crossover` replaces the other end.
+    """
 
     ends: Sequence[Compared]
+    crossover: Crossover | None = None
 
     @property
     def gist(self) -> Hashable:
         """What another section must have in common with this answer."""
-        return tuple((each.row.contender, each.ratio.verdict) for each in self.ends)
+        verdicts = tuple((each.row.contender, each.ratio.verdict) for each in self.ends)
+        return verdicts, bool(self.crossover and self.crossover.reversed_at)
 
 
 class Lead(NamedTuple):
@@ -74,6 +92,18 @@ class Enough(NamedTuple):
         return ()
 
 
+class Saturation(NamedTuple):
+    """The capacity of the only protocol, given several loads or a search for its peak."""
+
+    row: Row
+    capacity: Capacity
+
+    @property
+    def gist(self) -> Hashable:
+        """What another section must have in common with this answer."""
+        return self.capacity.cell.estimate.bound
+
+
 class Cost(NamedTuple):
     """The effect of one subject value relative to the first, for each sustainable protocol."""
 
@@ -92,7 +122,7 @@ class Cost(NamedTuple):
         )
 
 
-Form = Speedup | Lead | Enough | Cost
+Form = Speedup | Lead | Enough | Saturation | Cost
 
 
 class Answer(NamedTuple):
@@ -120,9 +150,12 @@ class _Section(NamedTuple):
     """The rows of each protocol, in the order of the subject. The first is the baseline."""
 
 
+Finder = Callable[[_Section], Form | None]
+
+
 def answer(table: ComparisonTable) -> Answer | None:
     """Return the first form that holds for a table, if any does."""
-    measure, keys, rows = table.question.measure, table.keys, table.rows
+    measure, keys, rows = table.quoted_measure, table.keys, table.rows
     # A folded row has only the latency at its lowest load, and the other loads may disagree.
     if table.needs_equal_load(measure) and table.is_folded and table.question.has_common_loads:
         keys, rows = [*keys, table.question.load], table.unfolded
@@ -160,7 +193,7 @@ def price_of(gain: Compared) -> Compared | None:
 def tied_rivals(table: ComparisonTable, row: Row) -> list[Row]:
     """Return the alternatives that tie with an answer's row, if only the protocol varies."""
     rivals = (each for each in table.rows if each.baseline and each is not row and not table.keys)
-    ratios = ((each, each.ratio(row, table.question.measure)) for each in rivals)
+    ratios = ((each, each.ratio(row, table.quoted_measure)) for each in rivals)
     return [each for each, ratio in ratios if ratio and ratio.verdict is Verdict.TIE]
 
 
@@ -176,13 +209,20 @@ def _alternative(form: Form, rows: Sequence[Row]) -> Compared | None:
     return Compared(other, ratio) if ratio and ratio.has_number and ratio.is_sustainable else None
 
 
-def _forms(table: ComparisonTable) -> Sequence[Callable[[_Section], Form | None]]:
-    """Return the forms that apply to the subject, the most informative first."""
+def _forms(table: ComparisonTable) -> Sequence[Finder]:
+    """Return the forms that apply to a table, the most informative first."""
+    forms = _forms_of_subject(table)
+    if table.machine_bound and len({row.protocol for row in table.rows}) > 1:
+        return [each for each in forms if each in (_cost, _no_cost, _unclear_cost)]
+    return forms
+
+
+def _forms_of_subject(table: ComparisonTable) -> Sequence[Finder]:
     subject = table.question.subject
     if table.has_idle_subject:  # Only the protocols can be compared.
         return _speedup, _unclear_speedup
-    if subject == table.question.load:  # More load is expected to change the measure.
-        return _speedup, _lead, _enough, _unclear_speedup
+    if subject == table.question.load or len(table.rows) == 1:
+        return _forms_along_load(table)
     if subject == FOLDER:  # That a change has no effect answers a comparison with a baseline.
         return _cost, _no_cost, _unclear_cost, _speedup, _unclear_speedup
     unclear = _unclear_speedup if len(table.contenders) > 1 else _unclear_cost
@@ -191,6 +231,15 @@ def _forms(table: ComparisonTable) -> Sequence[Callable[[_Section], Form | None]
     if table.has_rates:  # An automatic load asks for the gain and its price.
         return _speedup, _cost, unclear
     return _cost, _speedup, unclear
+
+
+def _forms_along_load(table: ComparisonTable) -> Sequence[Finder]:
+    """More load is expected to change the measure, so its cost is no answer."""
+    if len(table.contenders) > 1:
+        return _at_highest_load, _lead, _unclear_at_highest_load
+    asks_for_speed = table.question.measure == THROUGHPUT or is_latency(table.question.measure)
+    has_capacity = asks_for_speed and table.operating_point.is_peak and REGION not in table.keys
+    return (_saturation, _enough) if has_capacity else (_enough,)
 
 
 def _against_baseline(curve: Sequence[Row], measure: str) -> list[Compared]:
@@ -221,18 +270,58 @@ def _unclear_speedup(section: _Section) -> Speedup | None:
     return _at_ends([each for each in others if each], section.measure)
 
 
+def _best_curve(curves: Sequence[Sequence[Compared]], measure: str) -> Sequence[Compared]:
+    """Return the curve that ends best; an empty one if there are none."""
+    ends = ranked([each[-1].ratio.cell.point for each in curves], measure)
+    return next((each for each in curves if each[-1].ratio.cell.point is ends[0]), ())
+
+
 def _at_ends(curves: Sequence[Sequence[Compared]], measure: str) -> Speedup | None:
     """Return the ends of the curve that ends best, unless a row contradicts them."""
-    if not curves:
-        return None
-    best = ranked([each[-1].ratio.cell.point for each in curves], measure)[0]
-    compared = next(each for each in curves if each[-1].ratio.cell.point is best)
+    compared = _best_curve(curves, measure)
     # The latency of an overloaded system has no ratio, so the subject ends before it.
     numbers = [each for each in compared if each.ratio.has_number]
     ends = [numbers[0], numbers[-1]] if len(numbers) > 1 else numbers
     stated = {each.ratio.verdict for each in ends}
     clear = {each.ratio.verdict for each in compared if each.ratio.verdict.is_clear}
     return Speedup(ends) if ends and clear <= stated else None
+
+
+def _at_highest_load(section: _Section) -> Speedup | None:
+    """Compare at the highest load with a ratio, and say since which load its verdict holds."""
+    others = [_against_baseline(curve, section.measure) for curve in section.curves[1:]]
+    differing = [each for each in others if any(c.ratio.verdict.is_clear for c in each)]
+    compared = _best_curve(differing, section.measure)
+    numbers = [each for each in compared if each.ratio.has_number]
+    if not numbers:
+        return None
+    highest, at = numbers[-1], compared.index(numbers[-1])
+    verdict = highest.ratio.verdict
+    if any(each.ratio.verdict.is_clear and each.ratio.verdict != verdict for each in compared[at:]):
+        return None  # An overload decides otherwise.
+    if not verdict.is_clear:
+        clear = [each for each in numbers if each.ratio.verdict.is_clear]
+        agree = len({each.ratio.verdict for each in compared if each.ratio.verdict.is_clear}) == 1
+        return Speedup([highest, clear[-1]]) if clear and agree else None
+    differing_loads = [each for each in compared[:at] if each.ratio.verdict != verdict]
+    if not differing_loads:
+        return Speedup([highest, numbers[0]] if len(numbers) > 1 else numbers)
+    since = compared[compared.index(differing_loads[-1]) + 1].row
+    reversals = [each.row for each in differing_loads if each.ratio.verdict.is_clear]
+    return Speedup([highest], Crossover(since, reversals[-1] if reversals else None))
+
+
+def _unclear_at_highest_load(section: _Section) -> Speedup | None:
+    form = _unclear_speedup(section)
+    return form and Speedup(form.ends[::-1])
+
+
+def _saturation(section: _Section) -> Saturation | None:
+    ((row, *others),) = section.curves
+    points = [point for each in (row, *others) for point in each.points]
+    has_loads = len(points) > 1 or is_searched_peak(points[0])
+    capacity = Capacity.of(points) if has_loads else None
+    return capacity and Saturation(row, capacity)
 
 
 def _lead(section: _Section) -> Lead | None:

@@ -8,12 +8,11 @@ from numpy.typing import NDArray
 
 from experiments.analysis.comparison_table.question import Question
 from experiments.analysis.comparison_table.table import ComparisonTable
-from experiments.analysis.curves.operating_point import OperatingPoint
 from experiments.analysis.estimates.estimate import ENDS, INTERPOLATED_MEASURES
-from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.variation import matching
 from experiments.schema.measures import MEASURES
 from experiments.schema.rows import Point, cell
+from experiments.schema.wide_tables import values_of, with_columns
 
 BELOW_PEAK = "is_below_peak"
 """Whether the point has the throughput of its row, and that is a lower bound."""
@@ -31,6 +30,9 @@ READING = "reading"
 Otherwise it is None.
 """
 
+IS_NEAREST = "is_nearest"
+"""A column of runs: whether the run's point has a `READING`."""
+
 _POSITION = "position"
 _OF_READINGS = (
     *(measure + end for measure in MEASURES for end in ENDS),
@@ -41,7 +43,7 @@ _OF_READINGS = (
 def with_roles(points: pd.DataFrame, question: Question) -> pd.DataFrame:
     """Return points with the columns that this module names."""
     positions = np.arange(len(points))
-    table = ComparisonTable(points.assign(**{_POSITION: positions}), question)
+    table = ComparisonTable(with_columns(points, {_POSITION: positions}), question)
 
     is_at_rate = bool(table.operating_point.rate_rps)
 
@@ -59,7 +61,7 @@ def with_roles(points: pd.DataFrame, question: Question) -> pd.DataFrame:
         IS_HIGHEST: are_among(row.highest for row in table.folded),
         IS_REFERENCE: are_among(row.reference for row in table.folded),
     }
-    return points.assign(**columns, **{PEAK: peaks, READING: readings})
+    return with_columns(points, {**columns, PEAK: peaks, READING: readings})
 
 
 def as_read(points: pd.DataFrame) -> pd.DataFrame:
@@ -67,30 +69,28 @@ def as_read(points: pd.DataFrame) -> pd.DataFrame:
     readings = points[READING].tolist()
     if not any(readings):
         return points
-    columns = {
-        key: [each[key] if each else own for each, own in zip(readings, points[key], strict=True)]
-        for key in _OF_READINGS
-        if key in points
-    }
-    columns[INTERPOLATED_MEASURES] = [
-        (each or {}).get(INTERPOLATED_MEASURES, ()) for each in readings
-    ]
-    read = pd.concat(
-        [points.drop(columns=list(columns), errors="ignore"), pd.DataFrame(columns, points.index)],
-        axis=1,
-    )
-    read.attrs = points.attrs
-    return read
+    keys = [key for key in _OF_READINGS if key in points]
+    numbers = values_of(points, keys).astype(float)
+    interpolated = np.empty(len(points), object)
+    for position, reading in enumerate(readings):
+        interpolated[position] = (reading or {}).get(INTERPOLATED_MEASURES, ())
+        if reading:
+            numbers[position] = [reading[key] for key in keys]
+    columns = dict(zip(keys, numbers.T, strict=True))
+    return with_columns(points, {**columns, INTERPOLATED_MEASURES: interpolated})
+
+
+def with_nearest(runs: pd.DataFrame, points: pd.DataFrame, question: Question) -> pd.DataFrame:
+    """Return runs with the column that `nearest_runs` reads, given their points."""
+    nearest = points[with_roles(points, question)[READING].notna()]
+    is_nearest = runs["run_id"].isin(matching(runs, nearest)["run_id"])
+    return with_columns(runs, {IS_NEAREST: is_nearest.to_numpy()})
 
 
 def nearest_runs(runs: pd.DataFrame) -> pd.DataFrame | None:
     """Return each curve's runs nearest to a chosen limit or rate; None without such a choice.
 
-    A breakdown or a host's load cannot be interpolated, so these runs stand in.
+    A breakdown or a host's load cannot be interpolated, so these runs stand in. `runs` are among
+    the `Sweep.figure_runs`.
     """
-    chosen = OperatingPoint.chosen_for(runs)
-    if chosen is None or chosen.is_peak:
-        return None
-    points = aggregate_repeats(runs)
-    points = with_roles(points, Question.of(points))
-    return matching(runs, points[points[READING].notna()])
+    return runs[runs[IS_NEAREST]] if IS_NEAREST in runs and runs[IS_NEAREST].any() else None

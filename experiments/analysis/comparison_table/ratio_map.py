@@ -29,7 +29,7 @@ class RatioRange(NamedTuple):
 
 
 class MapAnswer(NamedTuple):
-    """The ranges of the challenger with the highest gain."""
+    """The ranges of the challenger with the highest gain, in the table's `quoted_measure`."""
 
     gain: RatioRange
     price: RatioRange | None
@@ -111,10 +111,11 @@ class RatioMap:
 
     def answer(self) -> MapAnswer | None:
         """Return the ranges for the answer line, unless no gain can be quoted."""
-        gains = self._quotable(THROUGHPUT)
-        if not gains:
+        measure = self.table.quoted_measure
+        gains = self._quotable(measure)
+        if not gains or self.table.machine_bound:
             return None
-        best = max(gains, key=_times).row.contender
+        best = (max if measure == THROUGHPUT else min)(gains, key=_times).row.contender
         gains = [each for each in gains if each.row.contender == best]
         rows = {each.row for each in gains}
         prices = [each for each in self._quotable(MEDIAN) if each.row in rows]

@@ -25,10 +25,11 @@ from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.ratio import Ratio
 from experiments.analysis.estimates.speedups import best_of, falls_short_of_peak
 from experiments.analysis.reference_rate import is_at_reference_rate
+from experiments.analysis.saturation import is_machine_bound, is_unsaturated
 from experiments.analysis.variation import rows_of
 from experiments.schema import suite_order
 from experiments.schema.bottleneck import Bottleneck
-from experiments.schema.measures import DOWNTIME, MEASURES, MEDIAN, THROUGHPUT
+from experiments.schema.measures import DOWNTIME, MEAN_LATENCY, MEASURES, MEDIAN, THROUGHPUT
 from experiments.schema.peak_roles import (
     AT,
     BEST,
@@ -150,12 +151,21 @@ class Row:
             return None
         if not needs_equal_load and self.p99_limit_ms != other.p99_limit_ms:
             return None
+        # Hosts that share cores gain nothing from spreading their work, whatever the protocol.
+        if self.protocol != other.protocol and any(map(reflects_machine, (own, base))):
+            return None
         return Ratio.if_measured(own, base)
 
 
 def is_latency(measure: str) -> bool:
     """Return whether a measure is a request latency."""
     return MEASURES[measure].unit == "ms"
+
+
+def reflects_machine(number: Cell) -> bool:
+    """Return whether a throughput or a latency is that of a saturated machine that hosts share."""
+    is_speed = number.measure == THROUGHPUT or is_latency(number.measure)
+    return is_speed and number.has_number and is_machine_bound(number.point)
 
 
 def load_of(point: Point) -> Values:
@@ -207,6 +217,27 @@ class ComparisonTable:
     def has_idle_subject(self) -> bool:
         """Whether no run reads the subject. Its values are then neither different nor tied."""
         return any(each.are_all and each.key == self.question.subject for each in self.unaffected)
+
+    @cached_property
+    def machine_bound(self) -> Sequence[Row]:
+        """The rows whose main measure `reflects_machine`. With any, no protocols are ranked."""
+        return [row for row in self.rows if reflects_machine(row.cell(self.question.measure))]
+
+    @cached_property
+    def quoted_measure(self) -> str:
+        """The measure that the answer states: the main one, unless that only restates a latency.
+
+        Below saturation, closed-loop throughput = clients / mean latency, and is no capacity.
+        """
+        points = [point for row in self.folded for point in row.points]
+        has_equal_loads = all(
+            list(map(load_of, row.points)) == list(map(load_of, other.points))
+            for row in self.folded
+            for other in filter(None, (row.baseline, row.origin))
+        )
+        is_restated = has_equal_loads and all(map(is_unsaturated, points))
+        main = self.question.measure
+        return MEAN_LATENCY if main == THROUGHPUT and is_restated else main
 
     def needs_equal_load(self, measure: str) -> bool:
         """Return whether the rows have a measure at their `reference`."""

@@ -139,11 +139,15 @@ class Curve:
         return min(points, key=lambda each: Estimate.of(each, P99).value)
 
     def _crossing(self, limit_ms: float) -> Point:
-        """Return the interpolated point at which the p99 last rises above a limit."""
+        """Return the interpolated point at which the p99 last rises above a limit.
+
+        Its interval stays between the lowest measured rate and the peak.
+        """
         rate_rps = round_significant(self._crossing_rps(limit_ms))
         point = self.at(rate_rps)
         error = self._rate_error(point, limit_ms)
         _, low_rps, high_rps = with_reach(rate_rps, error)
+        low_rps = max(low_rps, min(self.sustained[0][OFFERED], rate_rps))
         high_rps = min(high_rps, max(self.peak_rps, rate_rps))
         rates = measure_columns(THROUGHPUT, rate_rps, low_rps, high_rps)
         return as_interpolated({**point, **rates}, {THROUGHPUT: error})

@@ -13,6 +13,7 @@ import pandas as pd
 from experiments.errors import InputError, quoted
 from experiments.schema.peak_roles import has_rates
 from experiments.schema.suite_order import CHOSEN_POINT, named_by_suite
+from experiments.schema.wide_tables import Attribute
 
 _LOWEST, _HIGHEST = 0.001, 1e9
 _RANGE = f"a number from {_LOWEST} to {_HIGHEST:,.0f}"
@@ -76,7 +77,7 @@ def with_choice(table: pd.DataFrame, chosen: OperatingPoint | None) -> pd.DataFr
     table = table.copy(deep=False)
     table.attrs = {key: value for key, value in table.attrs.items() if key != CHOSEN_POINT}
     if chosen:
-        table.attrs[CHOSEN_POINT] = tuple(chosen)  # pandas may store the attributes as JSON.
+        table.attrs[CHOSEN_POINT] = Attribute(chosen)
     return table
 
 

@@ -9,11 +9,13 @@ of the curve between them. docs/internals/statistics.md gives the coverage of th
 
 import math
 from collections.abc import Mapping
+from itertools import chain
 from typing import Any, Final, NamedTuple
 
 from experiments.analysis.estimates.cell import WARNINGS
 from experiments.analysis.estimates.estimate import ENDS, INTERPOLATED_MEASURES
 from experiments.analysis.estimates.noise import READING_ERRORS, Noise, with_reach
+from experiments.metrics.p99_interval import INTERVAL_COLUMNS
 from experiments.schema.measures import MEASURES, P99, THROUGHPUT
 from experiments.schema.rows import Point, as_point, cell
 
@@ -22,7 +24,7 @@ OFFERED: Final = "arrival_rate_rps"
 _AT_A_RATE = [key for key, each in MEASURES.items() if each.needs_equal_load(has_rates=True)]
 """The measures that are compared at a request rate: latencies, their phases, and costs."""
 
-_OF_ONE_RUN = ("p99_interval_share", "p99_interval_low_ms", "p99_interval_high_ms")
+_OF_ONE_RUN = ("p99_interval_share", *chain(*INTERVAL_COLUMNS.values()))
 
 
 class Segment(NamedTuple):

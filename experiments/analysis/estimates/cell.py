@@ -4,10 +4,10 @@ import math
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple, Self
 
-from experiments.analysis.estimates.estimate import Estimate
-from experiments.metrics.p99_interval import P99_INTERVAL_SHARE_MAX
+from experiments.analysis.estimates.estimate import MEASURED_REPEATS, Estimate
+from experiments.metrics.p99_interval import INTERVAL_COLUMNS, P99_INTERVAL_SHARE_MAX
 from experiments.schema.measures import P99, THROUGHPUT
-from experiments.schema.rows import Point
+from experiments.schema.rows import Point, cell
 
 WARNED = "\N{DAGGER}"
 
@@ -40,9 +40,9 @@ class Cell(NamedTuple):
 
     @property
     def has_wide_run_interval(self) -> bool:
-        """Whether this is an imprecise p99 from a single run of automatic length."""
+        """Whether this is an imprecise tail percentile from a single run of automatic length."""
         point = self.point
-        if self.measure != P99 or point.get("run_length", "fixed") == "fixed":
+        if self.measure not in INTERVAL_COLUMNS or point.get("run_length", "fixed") == "fixed":
             return False
         if point["repeats"] != 1 or not self.has_number:
             return False
@@ -60,12 +60,14 @@ class Cell(NamedTuple):
 
     def _run_interval_ms(self) -> tuple[float, float]:
         point, value = self.point, self.estimate.value
-        if math.isnan(point.get("p99_interval_low_ms", math.nan)):
+        low, high = (
+            float(cell(point, column)) if column in point else math.nan
+            for column in INTERVAL_COLUMNS[self.measure]
+        )
+        if math.isnan(low) and self.measure == P99:
             # Older runs and single regions have only the half-width.
             factor = 1 + point["p99_interval_share"]
             low, high = max(value / factor, point["latency_ms_p50"]), value * factor
-        else:
-            low, high = point["p99_interval_low_ms"], point["p99_interval_high_ms"]
         # Unanswered requests count towards the p99, but are in no block.
         return min(low, value), max(high, value)
 
@@ -73,6 +75,13 @@ class Cell(NamedTuple):
     def has_number(self) -> bool:
         """Whether the measure has a value."""
         return not math.isnan(self.estimate.value)
+
+    @property
+    def repeats_without_value(self) -> int:
+        """How many repeats lack a time after a fault that others have, such as a recovery."""
+        column = self.measure + MEASURED_REPEATS
+        measured = cell(self.point, column) if column in self.point else 0
+        return int(self.point["repeats"] - measured) if measured > 0 else 0
 
     @property
     def marks(self) -> str:

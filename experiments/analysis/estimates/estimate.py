@@ -22,6 +22,9 @@ from experiments.schema.rows import RunOrPoint, cell
 ENDS = ("", "_low", "_high")
 """The suffixes of a point's columns for a median and the ends of its interval."""
 
+MEASURED_REPEATS = "_repeats"
+"""The suffix of a point's column that counts the repeats with a value, for times after a fault."""
+
 THROUGHPUT_COLUMNS = tuple(THROUGHPUT + end for end in ENDS)
 
 AT_LEAST = "\N{GREATER-THAN OR EQUAL TO}"

@@ -21,7 +21,7 @@ import pandas as pd
 from actors.protocols.clients.latency_histogram import BUCKET_WIDTH
 from actors.protocols.traits import Trait
 from experiments.analysis.estimates.precision import outside
-from experiments.metrics.p99_interval import BLOCKS
+from experiments.metrics.p99_interval import BLOCKS, INTERVAL_COLUMNS
 from experiments.metrics.student_t import student_t_975
 from experiments.schema.measures import MEAN_LATENCY, THROUGHPUT
 from experiments.schema.rows import RunOrPoint, cell
@@ -56,13 +56,16 @@ _PRIOR_COLUMNS = {
     THROUGHPUT: "throughput_noise_share",
     MEAN_LATENCY: "latency_noise_share",
     "latency_ms_p50": "median_noise_share",
+    "latency_ms_p95": "p95_noise_share",
     "latency_ms_p99": "p99_noise_share",
+    "latency_ms_p999": "p999_noise_share",
 }
 """The measures with their own prior. The others use `noise_share`."""
 
 _EVIDENCE = (
     *("throughput_error_share", "burst_share", "completed"),
     *("latency_ms_p50", "latency_ms_p99", "p99_interval_share", "median_error_share"),
+    *("latency_ms_p999", *INTERVAL_COLUMNS["latency_ms_p95"], *INTERVAL_COLUMNS["latency_ms_p999"]),
 )
 RANDOMNESS = (*_SETTINGS, "revision", "leader_changes")
 """The columns that a table of runs needs for `priors`."""
@@ -123,7 +126,7 @@ def priors(runs: pd.DataFrame) -> dict[str, "pd.Series[float]"]:
     """Return each run's assumed noise; nothing if the table lacks their settings.
 
     No machine disturbs a simulation, so one without faults shows its own noise. A deterministic
-    run has none, except that a p99 is never more certain than the run's own interval.
+    run has none, except that a tail percentile is never more certain than the run's own interval.
     """
     if not set(RANDOMNESS) <= set(runs.columns):
         return {}
@@ -140,12 +143,18 @@ def priors(runs: pd.DataFrame) -> dict[str, "pd.Series[float]"]:
     def where_shown(share: "pd.Series[float]") -> "pd.Series[float]":
         return share.clip(lower=SIMULATED_PRIOR_SHARE_MIN).where(shows_noise).fillna(noise_share)
 
+    def of_tail(share: "pd.Series[float]") -> "pd.Series[float]":
+        is_constant = evidence["latency_ms_p999"] == evidence["latency_ms_p50"]
+        return where_shown(share.mask(share.isna() & is_constant, 0.0)).clip(lower=share)
+
     return {
         "noise_share": noise_share,
         "throughput_noise_share": where_shown(_throughput_noise_share(evidence)),
         "latency_noise_share": where_shown(latency_share),
         "median_noise_share": where_shown(median_share.fillna(latency_share)),
-        "p99_noise_share": where_shown(p99_share).clip(lower=p99_share),
+        "p95_noise_share": of_tail(_tail_noise_share(evidence, "latency_ms_p95")),
+        "p99_noise_share": of_tail(p99_share),
+        "p999_noise_share": of_tail(_tail_noise_share(evidence, "latency_ms_p999")),
     }
 
 
@@ -164,8 +173,18 @@ def _latency_noise_share(runs: pd.DataFrame) -> "pd.Series[float]":
 
 def _p99_noise_share(runs: pd.DataFrame) -> "pd.Series[float]":
     """Return the standard error behind each run's p99 interval, without the bucket rounding."""
-    reach = (runs["p99_interval_share"].map(math.log1p) - BUCKET_WIDTH).round(6)
-    return reach.clip(lower=0) / float(student_t_975(BLOCKS - 1))
+    return _standard_error(runs["p99_interval_share"].map(math.log1p))
+
+
+def _tail_noise_share(runs: pd.DataFrame, measure: str) -> "pd.Series[float]":
+    """Return the standard error behind each run's interval of another tail percentile."""
+    low, high = INTERVAL_COLUMNS[measure]
+    return _standard_error((runs[high] / runs[low]).map(math.log) / 2)
+
+
+def _standard_error(reach: "pd.Series[float]") -> "pd.Series[float]":
+    """Return the standard error behind the half-width of a run's interval of a log latency."""
+    return (reach - BUCKET_WIDTH).round(6).clip(lower=0) / float(student_t_975(BLOCKS - 1))
 
 
 def were_random(runs: pd.DataFrame) -> "pd.Series[bool]":

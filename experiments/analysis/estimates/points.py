@@ -11,8 +11,9 @@ import numpy as np
 import pandas as pd
 
 from experiments.analysis.estimates import duets, noise, precision
-from experiments.analysis.estimates.estimate import ENDS
+from experiments.analysis.estimates.estimate import ENDS, MEASURED_REPEATS
 from experiments.analysis.estimates.rate_gap import RATE_GAP, rate_gaps
+from experiments.metrics.p99_interval import INTERVAL_COLUMNS
 from experiments.schema import measures
 from experiments.schema.measures import REAL_LIMITS, SURVEYED_LINK
 from experiments.schema.points import FOLDER, POINT, varying
@@ -37,6 +38,7 @@ def aggregate_repeats(runs: pd.DataFrame) -> pd.DataFrame:
     by_point = valid.groupby(varying(valid, POINT), sort=False, dropna=False)
     limits = (*REAL_LIMITS, *SURVEYED_LINK, "link_capacity_rps")
     of_weakest_hosts = (*limits, "own_node", "nodes", "system_version", duets.SERIES)
+    medians_of_runs = "batch_bytes_mean", "ray_cores", "machine_share"
     aggregations = {
         "dilation": "max",
         "run_length": "first",
@@ -45,7 +47,7 @@ def aggregate_repeats(runs: pd.DataFrame) -> pd.DataFrame:
         "bottleneck": "first",
         **({FOLDER: "first"} if FOLDER in valid else {}),
         **{key: "min" for key in of_weakest_hosts if key in valid},
-        **{key: "median" for key in ("batch_bytes_mean", "ray_cores") if key in valid},
+        **{key: "median" for key in medians_of_runs if key in valid},
         "latency_ms_p50": "median",
         "latency_ms_p99": "median",
     }
@@ -104,7 +106,7 @@ def medians(rows: pd.DataFrame, keys: Iterable[str], columns: Iterable[str]) -> 
     ]
     # Only its load shows whether a mean latency is a lower bound.
     loads = ("clients", "arrival_rate_rps") if measures.MEAN_LATENCY in numbers else ()
-    keys += [key for key in ("planned", *loads) if key in rows and key not in keys]
+    keys += [key for key in ("planned", "fitted", *loads) if key in rows and key not in keys]
     settings = rows.loc[~point_id.duplicated(), keys].reset_index(drop=True)
     priors = {name: share.groupby(point_id).max() for name, share in noise.priors(rows).items()}
     about_repeats = settings.assign(repeats=repeats, precision=asked_precision, **priors)
@@ -161,8 +163,8 @@ def _with_caveats(
         "unrecovered": "max",
         "outage": "max",
         "p99_interval_share": "max",
-        "p99_interval_low_ms": "min",
-        "p99_interval_high_ms": "max",
+        **{low: "min" for low, _ in INTERVAL_COLUMNS.values()},
+        **{high: "max" for _, high in INTERVAL_COLUMNS.values()},
         "compaction_cycle_s": "max",
     }
     for key, aggregation in aggregations.items():
@@ -179,6 +181,8 @@ def _with_caveats(
         if "follower_lag_share" in rows:  # Either of two middle repeats can inflate the median.
             lags = rows["follower_lag_share"].where(is_median | (ranks == repeats // 2 + 1))
             points["follower_lag_share"] = lags.groupby(point_id).max()
+    for measure in rows.columns.intersection([*measures.AFTER_FAULTS]):
+        points[measure + MEASURED_REPEATS] = rows[measure].groupby(point_id).count()
     gaps = rows[RATE_GAP] if RATE_GAP in rows else rate_gaps(rows)
     points[RATE_GAP] = np.sign(gaps.groupby(point_id).median())
     if "overloaded" in rows:

@@ -13,7 +13,7 @@ from typing import NamedTuple, Self, TypeVar
 from experiments.analysis.estimates.cell import WARNED, Cell
 from experiments.analysis.estimates.duets import measure_to_compare
 from experiments.analysis.estimates.estimate import Estimate
-from experiments.analysis.estimates.noise import Noise, ends_of_ratio
+from experiments.analysis.estimates.noise import Noise, ends_of_ratio, with_reach
 from experiments.analysis.estimates.rate_gap import is_off_rate
 from experiments.schema.bottleneck import is_unsustainable
 from experiments.schema.measures import DOWNTIME, THROUGHPUT, quotient
@@ -131,15 +131,25 @@ def compare(point: RunOrPoint, base: RunOrPoint, measure: str) -> Ratio:
 def times_of(point: RunOrPoint, base: RunOrPoint, measure: str) -> Estimate:
     """Divide two medians, and return the quotient with its 95% confidence interval.
 
-    It is nan if a point ran far from its offered rate.
+    It is nan if a point ran far from its offered rate, or if only one of them had a soft quota.
     """
-    if is_off_rate(point, measure) or is_off_rate(base, measure):
+    if is_off_rate(point, measure) or is_off_rate(base, measure) or mixes_quotas(point, base):
         return Estimate.single(math.nan)
     measure = measure_to_compare(point, base, measure)
     times = quotient(float(cell(point, measure)), float(cell(base, measure)))
     if times == 0:  # Zero has no logarithm, and differs from any other number.
         return Estimate.single(0.0)
-    return Estimate(times, *ends_of_ratio(times, Noise.of(point, measure), Noise.of(base, measure)))
+    low, high = ends_of_ratio(times, Noise.of(point, measure), Noise.of(base, measure))
+    if any(Estimate.of(each, measure).is_interpolated for each in (point, base)):
+        # Interpolation errors are bounds, not variances from a few repeats, as Welch assumes.
+        widest = _with_reach(point, measure).over(_with_reach(base, measure))
+        low, high = max(low, widest.low), min(high, widest.high)
+    return Estimate(times, low, high)
+
+
+def mixes_quotas(point: RunOrPoint, base: RunOrPoint) -> bool:
+    """Return whether only one of two runs or points had a soft quota: they had other hosts."""
+    return bool(point.get("soft_quota_cores")) != bool(base.get("soft_quota_cores"))
 
 
 def judge(times: Estimate, tie_share: float = TIE_SHARE) -> Verdict:
@@ -166,6 +176,14 @@ def leading(points: Iterable[AnyRow], measure: str) -> list[AnyRow]:
     best, *others = ranked(points, measure)
     ratios = ((point, compare(best, point, measure)) for point in others)
     return [best, *(p for p, r in ratios if r.base.has_number and not r.as_measured.is_clear)]
+
+
+def _with_reach(point: RunOrPoint, measure: str) -> Estimate:
+    """Return a measure with its 95% interval: that of the interpolation, or else of its noise."""
+    estimate = Estimate.of(point, measure)
+    if estimate.is_interpolated:
+        return estimate
+    return Estimate(*with_reach(estimate.value, Noise.of(point, measure).standard_error))
 
 
 def _rank(estimate: Estimate, measure: str) -> float:

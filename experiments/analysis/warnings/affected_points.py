@@ -4,14 +4,19 @@ A warning may concern only some points. If these are exactly the points of Raft,
 "protocol=raft", whatever other settings vary.
 """
 
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Collection, Sequence
+from itertools import compress
+from typing import Any
 
+import numpy as np
 import pandas as pd
 
 from actors.notation.formatting import format_value
-from experiments.analysis.warnings.templates import Facts
+from experiments.analysis.variation import rows_of
 from experiments.schema.peak_roles import as_asked
 from experiments.schema.points import CHOSEN, POINT, varying_settings
+from experiments.schema.wide_tables import with_columns
 from experiments.suite import AUTO
 from experiments.suite.run_config import NAMES
 
@@ -31,6 +36,8 @@ _KEYS = (
 )
 """The columns that can name a point, the most informative first."""
 
+_Values = tuple[Any, ...]
+
 
 class PointNames:
     """Names subsets of the points in a table of runs."""
@@ -40,10 +47,11 @@ class PointNames:
         # it distinguishes the runs of one search.
         asked = as_asked(runs)
         is_closed = runs["arrival_rate_rps"] == 0
-        asked = asked.assign(clients=runs["clients"].where(is_closed, asked["clients"]))
-        keys = varying_settings(asked, [key for key in _KEYS if key in asked])
+        clients = np.where(is_closed, runs["clients"], asked["clients"])
+        asked = with_columns(asked, {"clients": clients})
+        self._keys = varying_settings(asked, [key for key in _KEYS if key in asked])
         self._identities = runs[[key for key in _IDENTITY if key in runs]]
-        self._settings = asked[keys].reset_index(drop=True)
+        self._settings = rows_of(asked, self._keys)
 
     def describe(self, warnings: pd.DataFrame) -> str:
         """Return the points of the runs with these warnings, such as "protocol=raft; window=2".
@@ -51,17 +59,17 @@ class PointNames:
         A name stands for all points that have its settings. The result is "all" if every point is
         affected, and empty if there is only one point.
         """
-        if self._settings.columns.empty:
+        if not self._keys:
             return ""
-        affected = self._settings[self._has_warning(warnings)].drop_duplicates()
-        points = self._settings.drop_duplicates()
+        affected = dict.fromkeys(compress(self._settings, self._has_warning(warnings)))
+        points = set(self._settings)
         if len(affected) == len(points):
             return "all"
-        keys = _fewest_keys(affected, points)
-        sizes = affected.groupby(keys, sort=False, dropna=False, as_index=False).size()
-        listed_groups = sizes.head(NAMES_MAX).to_dict("records")
-        names = [_name_point(group, keys) for group in listed_groups]
-        if unnamed := sizes["size"].iloc[NAMES_MAX:].sum():
+        positions = _fewest_positions(affected, points, len(self._keys))
+        keys = [self._keys[position] for position in positions]
+        sizes = Counter(_at(positions, point) for point in affected)
+        names = [_name_point(keys, values) for values in list(sizes)[:NAMES_MAX]]
+        if unnamed := sum(list(sizes.values())[NAMES_MAX:]):
             names.append(f"and {unnamed:,} more")
         return "; ".join(names)
 
@@ -72,22 +80,26 @@ class PointNames:
         return [run in warned for run in self._identities[keys].itertuples(index=False, name=None)]
 
 
-def _fewest_keys(affected: pd.DataFrame, points: pd.DataFrame) -> list[str]:
-    """Return columns whose values select exactly the affected points from all points.
+def _fewest_positions(
+    affected: Collection[_Values], points: Collection[_Values], key_count: int
+) -> list[int]:
+    """Return the positions of settings whose values select exactly the affected points.
 
-    Columns are dropped one by one, least informative first, unless that would select more points.
+    Settings are dropped one by one, least informative first, unless that would select more points.
     """
-    keys = list(points.columns)
-    for key in reversed(points.columns):
-        fewer = [other for other in keys if other != key]
-        if not fewer:
-            break
-        selected = points[fewer].merge(affected[fewer].drop_duplicates())
-        if len(selected) == len(affected):
-            keys = fewer
-    return keys
+    positions = list(range(key_count))
+    for position in reversed(range(key_count)):
+        fewer = [other for other in positions if other != position]
+        selecting = {_at(fewer, point) for point in affected}
+        if fewer and sum(_at(fewer, point) in selecting for point in points) == len(affected):
+            positions = fewer
+    return positions
 
 
-def _name_point(point: Facts, keys: Sequence[str]) -> str:
-    values = {key: AUTO if point[key] == CHOSEN else format_value(point[key]) for key in keys}
-    return " ".join(f"{key}={value}" for key, value in values.items())
+def _at(positions: Sequence[int], point: _Values) -> _Values:
+    return tuple(point[position] for position in positions)
+
+
+def _name_point(keys: Sequence[str], values: _Values) -> str:
+    texts = (AUTO if value == CHOSEN else format_value(value) for value in values)
+    return " ".join(f"{key}={text}" for key, text in zip(keys, texts, strict=True))

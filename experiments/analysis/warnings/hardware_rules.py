@@ -19,6 +19,9 @@ MIXED_HARDWARE = "other-hardware"
 SPEED_GAP_SHARE_MAX = 0.15
 """How much the machine's speed may differ between the runs of two protocols that are compared."""
 
+EXCESS_QUOTA_SHARE_MAX = 0.2
+"""How far a host may exceed its soft quota before its throughput means another quota's."""
+
 
 def _is_bound_by_shared_machine(runs: pd.DataFrame) -> "pd.Series[bool]":
     is_saturated = runs["machine_share"] >= REAL_SATURATED_SHARE
@@ -96,6 +99,15 @@ ABOUT_HARDWARE = {
         manual_fix="Close other programs or lower the quota, and rerun into a new result folder.",
         concerns=("throughput", "latency"),
     ),
+    "exceeded-quota": Rule(
+        condition=f"`excess_quota_share` is above {EXCESS_QUOTA_SHARE_MAX:.0%}.",
+        finds=lambda runs: runs["excess_quota_share"] > EXCESS_QUOTA_SHARE_MAX,
+        message="A host used at least {excess_quota_share:.0%} more CPU time than its soft quota, "
+        "in threads that the quota cannot slow down, so its throughput may be too high",
+        manual_fix="Make the service wait for its threads, and limit native libraries to one "
+        "thread. Or use a test bed, whose cgroups limit all threads.",
+        concerns=("throughput", "cpu"),
+    ),
     "contended-core": Rule(
         condition=f"`lost_core_share` is at least {CORE_WAIT_SHARE_MIN:.0%}, although each host "
         "had its own machine, or the pinned hosts left a core for the clients. External systems "
@@ -120,8 +132,8 @@ ABOUT_HARDWARE = {
     ),
     "sleeping-cores": Rule(
         condition="Hosts had a soft quota, but `cores_kept_awake` is 0: the system is not Linux, "
-        "it is WSL2 or Docker Desktop, or busy loops would have used up a cgroup quota or taken "
-        "the cores of other Ray nodes on the same machine.",
+        "it is WSL2, Docker Desktop or OrbStack, or busy loops would have used up a cgroup quota "
+        "or taken the cores of other Ray nodes on the same machine.",
         finds=lambda runs: runs["cores_kept_awake"] == 0,
         message="The cores could not be kept awake and equally fast. That slows a protocol with "
         "one busy host, so a speedup over it may be inflated",

@@ -277,7 +277,8 @@ _ABOUT_THE_MEASUREMENT = {
     TOO_SHORT: Rule(
         condition="Fewer than 10 requests were slower than a percentile, or the measurement window "
         "is shorter than 10 times that percentile. On Ray, the window must also last 1 s, because "
-        "one stall of the machine delays many requests. Runs with faults or overload are exempt.",
+        "one stall of the machine delays many requests. Runs with faults or overload are exempt, "
+        "and a constant latency needs only 3 tail samples, or none in a deterministic simulation.",
         finds=lambda runs: runs["samples"] < SAMPLES_MIN,
         message="The {percentile_name} rests on {samples:.0f} independent tail "
         "{samples:sample|samples} instead of 10, so it may be noise",
@@ -527,8 +528,11 @@ _ABOUT_INCIDENTS = {
         scope="latencies",
     ),
     "lost-operations": Rule(
-        condition="Operations of an external system failed or timed out in a run without faults.",
-        finds=lambda runs: (runs["faults"] == "") & (runs["lost_operations"] > 0),
+        condition="Operations of an external system failed or timed out in a run without faults, "
+        "unless the offered load exceeded what a resource allows.",
+        finds=lambda runs: (
+            (runs["faults"] == "") & (runs["lost_operations"] > 0) & ~runs["overloads_resource"]
+        ),
         message="{lost_operations:,.0f} {lost_operations:operation|operations} failed or timed out "
         "without any fault, so tail latency includes retries. Most frequent error: "
         "{frequent_error.first}",
@@ -546,8 +550,11 @@ _ABOUT_INCIDENTS = {
         severity="note",
     ),
     "changing-leader": Rule(
-        condition="The leader changed in a run without faults.",
-        finds=lambda runs: (runs["faults"] == "") & (runs["leader_changes"] > 0),
+        condition="The leader changed in a run without faults, unless the offered load exceeded "
+        "what a resource allows.",
+        finds=lambda runs: (
+            (runs["faults"] == "") & (runs["leader_changes"] > 0) & ~runs["overloads_resource"]
+        ),
         message="The leader changed {leader_changes:.0f} {leader_changes:time|times} without any "
         "fault, and each election stalls requests",
         fix_recipe=FixRecipe(
@@ -622,11 +629,12 @@ _ABOUT_BOTTLENECKS = {
     "small-real-batches": Rule(
         condition="A host's real CPU was saturated while batches were less than 25% full. Only the "
         "highest client count of each curve is checked, unless half as many clients reached 75% of "
-        "its throughput.",
+        "its throughput. Runs with faults have no peak, and are exempt.",
         finds=lambda runs: (
             runs["is_highest_set_load"]
             & (runs["limited_by"] == Cause.CPU)
             & ~runs["is_modelled"]
+            & runs["has_peak"]
             & (runs["batch_fill_share"] < 0.25)
             & ~runs["is_on_plateau"]
         ),

@@ -13,6 +13,7 @@ import pandas as pd
 
 from actors.host_limits.timeouts import timeout_conflict
 from actors.notation.formatting import round_significant
+from actors.protocols.clients.latency_histogram import BUCKET_WIDTH
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.verdict.history_verdict import NO_KEYS
 from experiments.analysis.estimates.noise import were_random
@@ -26,6 +27,7 @@ from experiments.schema import bottleneck
 from experiments.schema.bottleneck_names import describe_bottleneck, describe_doubt
 from experiments.schema.peak_roles import AT, RATE, TRIAL, as_asked, has_rates
 from experiments.schema.points import POINT, varying
+from experiments.schema.real_hosts import on_real_hosts
 from experiments.schema.rows import Run, is_external, runs_in
 from experiments.schema.suite_order import named_by_suite
 from experiments.schema.validity import OTHER_HARDWARE, has_failed, is_undecided, is_valid
@@ -37,6 +39,9 @@ ROUNDING = 1e-6
 
 SAMPLES_MIN = 10
 """The fewest independent samples above a percentile. Noise alone varies 10 from 7 to 13."""
+
+CONSTANT_SAMPLES_MIN = 3
+"""The same if all requests took equally long: 3 / n bounds the share of an unseen event (95%)."""
 
 PLATEAU_SPEEDUP_MAX = 1.33
 """If doubling the clients gains less than this factor, they are not the bottleneck."""
@@ -70,9 +75,13 @@ def facts_by_scope(runs: pd.DataFrame) -> Mapping[Scope, pd.DataFrame]:
 
 
 def frame_limits(runs: pd.DataFrame) -> str:
-    """Return the values of `requests_per_frame_max` if the runs have several, or else ""."""
-    values = sorted(runs["requests_per_frame_max"].unique())
-    if len(values) < 2:
+    """Return the values of `requests_per_frame_max` if hosts of one kind have several, or else "".
+
+    Modelled hosts charge for each request, so they need no limit to compare with unmodelled ones.
+    """
+    limits = runs["requests_per_frame_max"]
+    values = sorted(limits.unique())
+    if len(values) < 2 or limits.groupby(on_real_hosts(runs)).nunique().max() < 2:
         return ""
     return ", ".join(f"{value:,}" if value else "none" for value in values)
 
@@ -165,8 +174,12 @@ def _facts_of_load(runs: pd.DataFrame) -> Columns:
     has_small_pool = _is_overloaded(runs) & is_pool
     sign = offered_load.overload_sign(runs).mask(has_small_pool, "")
     ends_curve = (sign != "") & _has_further_rate(runs)
+    is_saturated = runs["limited_by"].isin(bottleneck.RESOURCES)
+    exceeds_capacity = runs["arrival_rate_rps"] > runs["capacity_rps"]
     return {
         "has_small_pool": has_small_pool,
+        # Queues then grow until any timeout expires, so a longer timeout is no fix.
+        "overloads_resource": _is_overloaded(runs) & (is_saturated | exceeds_capacity),
         "ends_curve": ends_curve,
         "is_client_late": _is_client_late(runs),
         "should_fill_link": named_by_suite(runs).fills_link,
@@ -274,9 +287,12 @@ def _by_percentile(runs: pd.DataFrame) -> pd.DataFrame:
     """
     # One stall of the machine delays all requests of a bin. Virtual time has no stalls.
     bins = (runs["duration_s"] / BIN_S).where(runs["backend"] != "simulation", math.inf)
+    is_constant = _has_constant_latency(runs)
     tables = []
     for column, percent in PERCENTILES.items():
         slower_requests = runs["completed"] * (1 - percent / 100)
+        rules_out_tail = ~runs["is_random"] | (slower_requests + ROUNDING >= CONSTANT_SAMPLES_MIN)
+        slower_requests = slower_requests.mask(is_constant & rules_out_tail, math.inf)
         # Requests that wait at the same time are not independent: they may share a batch.
         waits_in_a_row = runs["duration_s"] * 1e3 / runs[column]
         samples = np.fmin.reduce([slower_requests, bins, waits_in_a_row]) + ROUNDING
@@ -289,3 +305,9 @@ def _by_percentile(runs: pd.DataFrame) -> pd.DataFrame:
         )
         tables.append(table)
     return pd.concat(tables)
+
+
+def _has_constant_latency(runs: pd.DataFrame) -> "pd.Series[bool]":
+    """Return in which runs the p99.9 and its interval lie in the median's histogram bucket."""
+    highest_ms = runs.filter(["latency_ms_p999", "p999_interval_high_ms"]).max(axis=1)
+    return highest_ms <= runs["latency_ms_p50"] * math.exp(1.5 * BUCKET_WIDTH)

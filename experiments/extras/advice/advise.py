@@ -17,7 +17,6 @@ from msgspec.structs import replace
 from experiments.analysis.estimates.speedups import exceeds_capacity
 from experiments.extras.advice import plan
 from experiments.extras.advice.answer import (
-    ADVICE_FILE,
     Advice,
     of_designs_alone,
     stored_advice,
@@ -36,6 +35,7 @@ from experiments.schema.bottleneck import is_peak
 from experiments.schema.rows import Run
 from experiments.schema.validity import is_valid_run
 from experiments.storage.atomic_files import replace_file
+from experiments.storage.side_files import ADVICE_FILE
 from experiments.storage.store import ResultsWriter, StoredRuns
 from experiments.suite import RunSpec, Suite, expand
 from experiments.terminal import Terminal

@@ -15,6 +15,7 @@ from msgspec.structs import replace
 
 from experiments.extras.advice import caveats, design_table, plan, sentences, what_if
 from experiments.extras.advice.assessment import Assessment
+from experiments.extras.advice.cases import needed_load_rps
 from experiments.extras.advice.computing import computed_designs
 from experiments.extras.advice.decision import Decision, decide
 from experiments.extras.advice.design import COSTS, Design
@@ -22,13 +23,11 @@ from experiments.extras.advice.design_table import DesignTable
 from experiments.extras.advice.phrases import describe_missed
 from experiments.extras.advice.question import Question, describe
 from experiments.extras.advice.recommendation import missed_needs
-from experiments.extras.advice.results import with_peak_and_costs
+from experiments.extras.advice.results import with_results_of_equal
 from experiments.extras.advice.what_if import Outcome, Quantity
 from experiments.schema.bottleneck import Bottleneck, Cause
-from experiments.storage.side_files import read_json
+from experiments.storage.side_files import ADVICE_FILE, read_json
 from experiments.storage.table_files import ResultsError
-
-ADVICE_FILE = "advice.json"
 
 
 class Advice(msgspec.Struct, frozen=True):
@@ -244,14 +243,19 @@ def with_what_ifs(advice: Advice) -> Advice:
 def with_stored_results(computed: Advice, stored: Advice) -> Advice:
     """Return a computed answer with the results simulated for the same hosts.
 
-    That is `stored` itself if it has the same needs. With other needs, only the peaks and the costs
-    of equal designs carry over. Nothing does from a release that executed on all cores.
+    That is `stored` itself if it has the same needs. With other needs, the peaks and the costs of
+    equal designs carry over, and their latencies if the load is the same. Nothing does from a
+    release that executed on all cores.
     """
     if _is_bound_by_execution(computed) and not _is_bound_by_execution(stored):
         return computed
     if stored.question == computed.question:
         return stored
-    designs = [with_peak_and_costs(design, stored.designs) for design in computed.designs]
+    has_same_load = needed_load_rps(stored.question) == needed_load_rps(computed.question)
+    designs = [
+        with_results_of_equal(design, stored.designs, has_same_load=has_same_load)
+        for design in computed.designs
+    ]
     return with_what_ifs(replace(computed, designs=designs))
 
 

@@ -6,6 +6,7 @@ each fit a terminal of 80 columns. A heading can be understood without the legen
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
+from itertools import chain
 from typing import NamedTuple
 
 from actors.notation.formatting import (
@@ -54,10 +55,11 @@ _IN_LEGEND = (
 
 
 class DesignColumn(NamedTuple):
-    """A heading, and the function that returns the cell of a design."""
+    """A heading, the function that returns the cell of a design, and what the cells mean."""
 
     heading: str
     cell: Callable[[Assessment], str]
+    meaning: str = ""
 
 
 class DesignTable(NamedTuple):
@@ -92,24 +94,64 @@ def _setting_cell(value: float) -> str:
 
 
 _NAME = DesignColumn("design", lambda row: row.design.name)
-PEAK = DesignColumn("peak req/s", lambda row: row.design.peak)
-BOTTLENECK = DesignColumn("bottleneck", lambda row: row.design.limit)
+PEAK = DesignColumn(
+    "peak req/s", lambda row: row.design.peak, "the highest throughput that the design sustains"
+)
+BOTTLENECK = DesignColumn(
+    "bottleneck", lambda row: row.design.limit, "the resource that is saturated at the peak"
+)
 _GUARANTEES = (
-    DesignColumn("crashes tolerated", lambda row: str(row.design.crashes_tolerated)),
-    DesignColumn("total order", lambda row: "yes" if row.design.total_order else "no"),
+    DesignColumn(
+        "crashes tolerated",
+        lambda row: str(row.design.crashes_tolerated),
+        "how many hosts may crash without stopping the service",
+    ),
+    DesignColumn(
+        "total order",
+        lambda row: "yes" if row.design.total_order else "no",
+        "whether all requests are in one order, and not only those of one group",
+    ),
 )
 _TUNING = (
-    DesignColumn("window", lambda row: _setting_cell(row.design.window)),
-    DesignColumn("batch bytes", lambda row: _setting_cell(row.design.batch_bytes)),
-    DesignColumn("batch delay ms", lambda row: _setting_cell(row.design.batch_delay_ms)),
-    DesignColumn("relay groups", lambda row: _setting_cell(row.design.relay_groups)),
+    DesignColumn(
+        "window",
+        lambda row: _setting_cell(row.design.window),
+        "how many batches may be in flight at once",
+    ),
+    DesignColumn(
+        "batch bytes",
+        lambda row: _setting_cell(row.design.batch_bytes),
+        "the size of a full batch of requests",
+    ),
+    DesignColumn(
+        "batch delay ms",
+        lambda row: _setting_cell(row.design.batch_delay_ms),
+        "how long a request may wait for others to join its batch",
+    ),
+    DesignColumn(
+        "relay groups",
+        lambda row: _setting_cell(row.design.relay_groups),
+        "how many relays get each request from the leader",
+    ),
 )
 _COSTS = (
-    DesignColumn("latency ms at low load", _latency_cell),
-    DesignColumn("downtime s, leader crash", partial(_downtime_cell, "leader_wait_s")),
-    DesignColumn("downtime s, follower crash", partial(_downtime_cell, "follower_wait_s")),
+    DesignColumn(
+        "latency ms at low load", _latency_cell, "the mean latency while requests hardly queue"
+    ),
+    DesignColumn(
+        "downtime s, leader crash",
+        partial(_downtime_cell, "leader_wait_s"),
+        "the longest latency after the leader hangs",
+    ),
+    DesignColumn(
+        "downtime s, follower crash",
+        partial(_downtime_cell, "follower_wait_s"),
+        "the longest latency after a follower hangs",
+    ),
 )
-_VERDICT = DesignColumn("verdict", lambda row: row.standing.value)
+_VERDICT = DesignColumn(
+    "verdict", lambda row: row.standing.value, "whether the design meets your targets"
+)
 
 
 def text_rows(decision: Decision) -> list[list[str]]:
@@ -121,14 +163,24 @@ def text_rows(decision: Decision) -> list[list[str]]:
 
 def tables(decision: Decision) -> list[DesignTable]:
     """Return the tables for the peaks, the costs, and the needed load if there is one."""
-    columns_by_title = {
+    filled = [_table(*titled, decision.assessments) for titled in _columns(decision).items()]
+    return [table for table in filled if len(table.headings) > 1]
+
+
+def column_meanings(decision: Decision) -> dict[str, str]:
+    """Return what each column of the `tables` means, by its heading. The first needs no words."""
+    return {each.heading: each.meaning for each in chain(*_columns(decision).values())}
+
+
+def _columns(decision: Decision) -> dict[str, list[DesignColumn]]:
+    """Return the columns after the design's name, by the title of their table."""
+    columns = {
         "Peaks and guarantees": [PEAK, *_speedup_columns(decision), BOTTLENECK, *_GUARANTEES],
         "Settings and costs": [*_TUNING, *_COSTS],
     }
     if decision.baseline.design.under_load:
-        columns_by_title[_title_of_need(decision.question)] = [*_load_columns(decision)]
-    filled = [_table(*titled, decision.assessments) for titled in columns_by_title.items()]
-    return [table for table in filled if len(table.headings) > 1]
+        columns[_title_of_need(decision.question)] = [*_load_columns(decision)]
+    return columns
 
 
 def _table(title: str, columns: Sequence[DesignColumn], rows: Sequence[Assessment]) -> DesignTable:
@@ -150,8 +202,14 @@ def _speedup_columns(decision: Decision) -> tuple[DesignColumn, DesignColumn]:
         return _speedup_cell(row.design, best_setting) if is_compared else ""
 
     return (
-        DesignColumn("gain over one leader", over_baseline),
-        DesignColumn("gain over best setting", over_best_setting),
+        DesignColumn(
+            "gain over one leader", over_baseline, "the peak, as a multiple of a single leader's"
+        ),
+        DesignColumn(
+            "gain over best setting",
+            over_best_setting,
+            "the peak, as a multiple of the best one that needs only other settings",
+        ),
     )
 
 
@@ -172,7 +230,11 @@ def _title_of_need(question: Question) -> str:
 
 def _load_columns(decision: Decision) -> Iterator[DesignColumn]:
     yield PEAK
-    yield DesignColumn("p99 ms", lambda row: _p99_cell(row, row.design.healthy))
+    yield DesignColumn(
+        "p99 ms",
+        lambda row: _p99_cell(row, row.design.healthy),
+        "the latency that 99% of the requests stay within, under your load",
+    )
     if degraded := decision.baseline.design.degraded:
         yield from _degraded_columns(degraded.hosts_down)
     yield _VERDICT
@@ -196,8 +258,14 @@ def _degraded_columns(hosts_down: int) -> Iterator[DesignColumn]:
         return f"{cell} ({state.hosts_down} down)" if is_other_count else cell
 
     condition = f"with {counted(hosts_down, 'host')} down"
-    yield DesignColumn(f"peak req/s {condition}", peak_cell)
-    yield DesignColumn(f"p99 ms {condition}", p99_cell)
+    yield DesignColumn(
+        f"peak req/s {condition}",
+        peak_cell,
+        "the computed peak after the worst-case hosts have failed",
+    )
+    yield DesignColumn(
+        f"p99 ms {condition}", p99_cell, "the p99 under your load, once the failover is complete"
+    )
 
 
 def _p99_cell(row: Assessment, state: UnderLoad | None) -> str:

@@ -42,14 +42,32 @@ def with_result(question: Question, design: Design, purpose: Purpose, run: Run) 
     return _with_curve_point(design, purpose, run)
 
 
-def with_peak_and_costs(design: Design, simulated: Iterable[Design]) -> Design:
-    """Return a computed design with the results of an equal one, simulated for another need."""
+def with_results_of_equal(
+    design: Design, simulated: Iterable[Design], *, has_same_load: bool
+) -> Design:
+    """Return a computed design with the results of an equal one, simulated for another need.
+
+    The runs under load hold for any latency target, but only if the need `has_same_load`.
+    """
     for other in simulated:
         # The batch delay depends on the needed load.
         is_equal = (other.name, other.settings) == (design.name, design.settings)
         if is_equal and other.tuning and other.batch_delay_ms == design.batch_delay_ms:
-            return replace(design, **{field: getattr(other, field) for field in _PEAK_AND_COSTS})
+            design = replace(design, **{field: getattr(other, field) for field in _PEAK_AND_COSTS})
+            return _with_loads_of(design, other) if has_same_load else design
     return design
+
+
+def _with_loads_of(design: Design, simulated: Design) -> Design:
+    """Return a design with the results of an equal one in each state that both have."""
+    known = {state.hosts_down: state for state in simulated.under_load}
+    under_load = [
+        other
+        if (other := known.get(state.hosts_down)) and other.settings == state.settings
+        else state
+        for state in design.under_load
+    ]
+    return replace(design, under_load=under_load, curve=simulated.curve if under_load else {})
 
 
 def _with_peak(question: Question, design: Design, run: Run) -> Design:

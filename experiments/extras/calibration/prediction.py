@@ -87,7 +87,7 @@ def _run_cases(
 ) -> dict[str, Run]:
     """Return the run of each case of a suite. Raise RunFailed if one is not valid."""
     runs = run_suite(
-        prepare_sweep(suite, folder / suite.name, console), console, address=address
+        prepare_sweep(suite, folder / suite.name, console, as_stated=True), console, address=address
     ).rows.values()
     for run in runs:
         if not is_valid_run(run):

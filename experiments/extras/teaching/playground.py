@@ -157,6 +157,7 @@ def play(protocol: str, script: Script) -> dict[str, Any]:
     - hosts, and votes_needed: how many votes decide; None if it depends on whose they are, or if
       nobody votes
     - clients_follow_leader: whether all clients use one host, which they take for the leader
+    - answered_ms: when the last of a script's single requests was answered; otherwise None
     - story, updates: its captions, see `narrator`
     - chosen: time, instance, ballot or term, and value of each decision, before any host learns it
     - safety: "ok", or the broken guarantee, or an error; empty if only the start was played
@@ -313,9 +314,16 @@ def _with_captions(
         "hosts": hosts,
         "votes_needed": _votes_needed(quorums, hosts) if has_votes else None,
         "clients_follow_leader": protocol.clients_go_to == "leader" and not has_timed_requests,
+        "answered_ms": _answered_ms(played, script) if script else None,
     }
     in_detail = has_timed_requests or (script is not None and script.one_request)
     return whole | narrate(whole, quorums, counts_votes=script is not None, in_detail=in_detail)
+
+
+def _answered_ms(played: Mapping[str, Any], script: Script) -> float | None:
+    """Return when all requests were answered, if the clients send only a fixed number."""
+    requests = len(list(_parse_requests(script))) or (script.clients if script.one_request else 0)
+    return next((ms for ms, count in played["completed"] if 0 < requests <= count), None)
 
 
 def _with_group_captions(config: WorkloadConfig, played: dict[str, Any]) -> dict[str, Any]:

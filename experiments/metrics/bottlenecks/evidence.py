@@ -39,6 +39,7 @@ from experiments.schema.bottleneck import (
     FOLLOWER_LAG_SHARE_MAX,
     LINKS,
     RESOURCES,
+    SATURATED_SHARE,
     Bottleneck,
     Cause,
     Place,
@@ -120,7 +121,10 @@ def evidence(config: RunConfig, counters: pd.DataFrame, run: Run) -> dict[str, A
     busiest = _busiest_resource_columns(by_role, hosts["leads"])
     # A slow host can be saturated in both roles, and then neither role's mean shows it.
     busiest_host = _busiest_resource_columns(candidates, hosts["leads"])
-    if busiest_host["busiest_share"] > busiest["busiest_share"]:
+    # If every host is saturated, roles tell nothing. Overload makes them change all the time.
+    is_everywhere = Bottleneck.named(busiest_host["busiest_resource"]).place is Place.EVERY_HOST
+    saturates_all = is_everywhere and busiest_host["busiest_share"] >= SATURATED_SHARE
+    if saturates_all or busiest_host["busiest_share"] > busiest["busiest_share"]:
         busiest = busiest_host
     # A busy slow CPU explains a lag even if a link is full.
     of_slow_hosts = (

@@ -72,7 +72,7 @@ def _first_limit(*limits: float) -> float:
 def own_capacities(row: RunOrPoint) -> dict[str, float]:
     """Return the `capacities` of a host, without the cores of a machine that real hosts share."""
     available = capacities(row)
-    if is_external(row) and not _is_isolated(row):
+    if is_external(row) and not is_isolated(row):
         available["cpu_cores"] = math.inf
     return available
 
@@ -95,10 +95,10 @@ def has_own_resources(row: RunOrPoint) -> bool:
     if is_external(row):
         return True
     is_measured = row.get("host_cores", math.nan) > 0
-    return is_measured and _is_isolated(row) and not any(map(row.get, MODELLED_LIMITS))
+    return is_measured and is_isolated(row) and not any(map(row.get, MODELLED_LIMITS))
 
 
-def _is_isolated(row: RunOrPoint) -> bool:
+def is_isolated(row: RunOrPoint) -> bool:
     """Return whether each host had its own node, cores or quota. Older results show a link."""
     has_node = row.get("own_node", math.nan) > 0 or row.get("link_mbit_s", math.nan) > 0
     return bool(has_node or row["cores_per_host"] or row["soft_quota_cores"])

@@ -101,6 +101,15 @@ TIMEOUT_LATENCIES = {
 }
 """The minimum of each timeout, in latencies. A shorter one would mistake queueing for failure."""
 
+FAILOVER_TIMEOUT_LATENCIES = 3
+"""With faults, the client timeout is this many latencies. Clients never wait for less anyway."""
+
+FAILOVER_QUEUE_SHARE = 0.02
+"""With faults, clients that nobody set queue for at most this share of the election timeout."""
+
+REAL_CLIENT_TIMEOUT_MS_MIN = 50
+"""The shortest client timeout on Ray, where the scheduler or a quota may hold up a healthy host."""
+
 BUFFER_FACTOR = 2
 """A buffer holds this multiple of what is in flight, so that it never limits a run."""
 
@@ -148,6 +157,9 @@ REAL_REFERENCE_DURATION_S_MAX = 12.0
 Its median needs no more, and 100 requests/s give enough samples for its p99.
 """
 
+REAL_REFERENCE_RPS_MIN = 100.0
+"""The lowest reference rate on real hosts, unless a peak is below twice as much."""
+
 REAL_WARMUP_S_MIN = 1.0
 """The shortest warm-up on Ray, where processes are slow at first."""
 
@@ -162,6 +174,9 @@ SIMULATION_S_MAX = 300.0
 
 CORRECTED_LENGTH_FACTOR_MAX = 5
 """A correction makes a run at most this many times as long. Beyond that, the user decides."""
+
+FITTED_RUN_S_MAX = 60.0
+"""No fit or correction makes a run with a given load take longer. Beyond that, the user decides."""
 
 UNTIL_STEADY_CPU_S_MAX = 15.0
 """A run without `duration_s` ends once its expected CPU time reaches this."""
@@ -179,6 +194,9 @@ OPEN_LOOP_REQUESTS = 3000
 
 OPEN_LOOP_REQUESTS_MIN = 1000
 """A run measures at least this many requests, however long they take to arrive."""
+
+TAIL_SAMPLES = 10
+"""A run lasts until this many requests were slower than its highest percentile."""
 
 OPEN_LOOP_ARRIVALS_FACTOR = 1.2
 """Arrivals are random, so a run that needs some of them lasts this multiple of their mean time."""
@@ -240,6 +258,12 @@ REAL_ROUND_TRIP_S = 5e-5
 
 REAL_WINDOW_MIN = 2
 """Real hosts and their clients have cores of their own, which two batches keep busy at once."""
+
+TYPICAL_QUOTA_CORES = 0.1
+"""The soft quota that is assumed before a survey: that of five or seven hosts on two cores."""
+
+REAL_FRAME_US = 5.0
+"""About what a host pays for a frame from a client, and for the frame of its reply."""
 
 REAL_CPU_COSTS = {
     "cpu_us_per_client_request": 1.0,

@@ -102,7 +102,7 @@ def _fit_batches_to_link(sizing: Sizing, config: RunConfig) -> RunConfig:
     """
     if not (sizing.has_batches and sizing.survey and sizing.survey.link_mbit_s):
         return config
-    if config.soft_quota_cores and sizing.survey.soft_quota_cores:  # No link fills under it.
+    if config.soft_quota_cores and sizing.survey.quota_rule == "fill":  # No link fills under it.
         return config
     link_bytes_per_s = sizing.survey.link_mbit_s / _MBIT_PER_BYTE
     fitting_bytes = link_bytes_per_s * margins.BATCH_INTERVAL_S / max(1, config.replicas - 1)

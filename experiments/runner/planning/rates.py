@@ -11,6 +11,7 @@ from actors.services.kv_filling import filling_requests, preloaded_keys
 from experiments.model.capacity import batch_settings
 from experiments.runner.planning import margins
 from experiments.runner.planning.load import typical_latency_s
+from experiments.runner.planning.method import DEFAULT_METHOD
 from experiments.runner.planning.path import (
     leader_round_trips_s,
     longest_round_trip_s,
@@ -60,11 +61,14 @@ def _merged(rate_rps: float, known: Iterable[float]) -> float:
     return next((each for each in known if is_near(rate_rps, each)), rate_rps)
 
 
-def at_rate(peak: RunConfig, peak_rps: float, rate_rps: float) -> RunConfig:
+def at_rate(
+    peak: RunConfig, peak_rps: float, rate_rps: float, tail_share: float = DEFAULT_METHOD.tail_share
+) -> RunConfig:
     """Return the settings of an open loop with the design of a peak.
 
     It keeps the peak's protocol variant and batch sizes. It also keeps the buffers and timeouts, so
     that it recovers from a stall in which all its clients queue. Pilots choose its windows.
+    `tail_share` of the requests are slower than the highest percentile that it must measure.
     """
     sizing, defaults = Sizing(peak, peak.tuned.split()), RunConfig()
     windows = " ".join(key for key in WINDOWS if key in sizing.free)
@@ -73,8 +77,8 @@ def at_rate(peak: RunConfig, peak_rps: float, rate_rps: float) -> RunConfig:
     unloaded_s = sizing.unloaded_latency_s(config, peak_rps)
     # The peak's clients saturate the hosts, so a request that finds none free would queue anyway.
     in_flight_max = margins.SPARE_CLIENTS_LATENCIES * min(rate_rps, peak_rps) * unloaded_s
-    pool = {"clients": max(peak.clients, round_up(in_flight_max))}
-    config = sizing.change(config, {**pool, **_times_s(config, peak_rps, unloaded_s)})
+    pool: dict[str, float] = {"clients": max(peak.clients, round_up(in_flight_max))}
+    config = sizing.change(config, pool | _times_s(config, peak_rps, unloaded_s, tail_share))
     return (
         config if sizing.has_real_event_loops else sizing.change(config, _batch_delays_ms(config))
     )
@@ -110,12 +114,14 @@ def on_real_hosts(
     return replace(config, planned="", **{key: getattr(peak, key) for key in WINDOWS})
 
 
-def _times_s(config: RunConfig, peak_rps: float, unloaded_s: float) -> dict[str, float]:
-    """Return a warm-up and a duration that are enough for the median and the p99."""
+def _times_s(
+    config: RunConfig, peak_rps: float, unloaded_s: float, tail_share: float
+) -> dict[str, float]:
+    """Return a warm-up and a duration that are enough for the median and the tail."""
     rate_rps = min(config.arrival_rate_rps, peak_rps)
     utilization = min(rate_rps / peak_rps, margins.QUEUE_UTILIZATION_MAX)
     requests = max(
-        margins.OPEN_LOOP_ARRIVALS_FACTOR * margins.OPEN_LOOP_REQUESTS_MIN,
+        margins.OPEN_LOOP_ARRIVALS_FACTOR * margins.TAIL_SAMPLES / tail_share,
         margins.QUEUE_REQUESTS / (1 - utilization),
     )
     latency_s = _longest_latency_s(config, unloaded_s, utilization)

@@ -77,7 +77,7 @@ class Sizing:
         defaults = RunConfig()
         timeouts_and_buffers = {
             key: max(round_up(needed), getattr(defaults, key))
-            for key, needed in self._timeouts_and_buffers(config, rate_rps).items()
+            for key, needed in self.timeouts_and_buffers(config, rate_rps).items()
         }
         config = self.change(config, {**timeouts_and_buffers, **self.run_times(config, rate_rps)})
         return self.change(config, {"window": min(config.window, window_max(config))})
@@ -89,7 +89,7 @@ class Sizing:
         clients_max = round_up(most_rps * config.load_s / margins.FIXED_RUN_LATENCIES)
         return self.change(config, {"clients": min(config.clients, clients_max)})
 
-    def _timeouts_and_buffers(self, config: RunConfig, rate_rps: float) -> dict[str, float]:
+    def timeouts_and_buffers(self, config: RunConfig, rate_rps: float) -> dict[str, float]:
         """Return the minimum of each timeout and buffer size that this load needs."""
         timeouts_ms = {
             key: 1e3 * latencies * config.clients / rate_rps

@@ -204,7 +204,7 @@ class ProgressWriter(SweepObserver):
         if run.run_id in self._retry_reasons:
             return self._retry_reasons[run.run_id]
         suite = self._state.plan.suite
-        if suite.precision and run.repeat >= suite.repeats:
+        if suite.precision and run.repeat >= suite.repeats_min:
             return f"the point is repeated for a precision of {suite.precision:g}%"
         return ""
 

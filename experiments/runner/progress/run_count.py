@@ -1,15 +1,19 @@
 """Decides which runs the progress counts: those that the results will show.
 
 A search keeps one run per *target*: a repeat of its peak, or of one lower load. Its trials and
-corrections take time, but add no run.
+corrections take time, but add no run. The runs of earlier commands count too, so a resumed sweep
+continues its count.
 """
 
-from collections.abc import Hashable, Iterable
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 
 from msgspec.structs import asdict
 
-from experiments.runner.plan import Forecast, Plan
+from experiments.runner.plan import Forecast
 from experiments.schema.peak_roles import BELOW, TRIAL
+from experiments.schema.questions import stored_config
+from experiments.schema.validity import OK
+from experiments.storage.store import ResultsWriter
 from experiments.suite import RunSpec
 
 _DIFFERING_IN_TRIALS = ("peak_role", "run_length", "dilation")
@@ -22,14 +26,21 @@ class RunCount:
         self._counted: set[Hashable] = set()
         self._targets: dict[str, Hashable] = {}  # By run_id.
 
-    def add(self, run: RunSpec, plan: Plan) -> bool:
-        """Record a run whose result the plan has been told. Return whether it counts."""
+    def add_stored(self, stored: ResultsWriter, forecast: Sequence[Forecast]) -> int:
+        """Record a folder's accepted runs that the `forecast` keeps. Return how many count."""
+        repeated = {entry.run.run_id for entry in forecast if not entry.may_be_stored}
+        kept = (run for run in _accepted_runs(stored) if run.run_id not in repeated)
+        return sum(self.add(run, lambda: forecast) for run in kept)
+
+    def add(self, run: RunSpec, forecast: Callable[[], Iterable[Forecast]]) -> bool:
+        """Record a run that has ended, given the work after it. Return whether it counts."""
         if not run.config.peak_role:
             return True
         target = self._target(run)
         if run.config.peak_role == TRIAL:
             # When a simulated search ends, its best trial becomes the first repeat of its peak.
-            goes_on = any(self._target(entry.run) == target for entry in plan.forecast())
+            trials = (entry.run for entry in forecast() if entry.run.config.peak_role == TRIAL)
+            goes_on = any(self._target(trial) == target for trial in trials)
             if goes_on or run.config.backend != "simulation":
                 return False
         is_new = target not in self._counted
@@ -52,3 +63,11 @@ class RunCount:
             clients = run.config.clients if run.config.peak_role == BELOW else None
             self._targets[run.run_id] = (run.repeat, clients, *asked)
         return self._targets[run.run_id]
+
+
+def _accepted_runs(stored: ResultsWriter) -> Iterator[RunSpec]:
+    """Yield the successful runs that answer the questions of a folder's last suite."""
+    record = stored.record
+    for run_id, row in stored.rows().items():
+        if run_id in record.asked and run_id not in record.replaced and row["outcome"] == OK:
+            yield RunSpec(run_id, stored_config(row), row["repeat"])

@@ -9,6 +9,7 @@ from experiments.runner.progress.run_count import RunCount
 from experiments.runner.progress.time_estimate import SweepProgress
 from experiments.schema.rows import Run
 from experiments.schema.validity import is_valid_run
+from experiments.storage.store import ResultsWriter
 from experiments.suite import RunSpec
 
 
@@ -22,6 +23,16 @@ class CommandProgress(SweepProgress):
     """The number of trials and corrections that have ended. See `RunCount`."""
     was_last_counted = True
     _later: Sequence[Forecast] = ()
+
+    def resume(
+        self, stored: ResultsWriter, forecast: Sequence[Forecast], folder: str = "."
+    ) -> None:
+        """Count a folder's earlier runs, before `follow`. Only the first call for it does so."""
+        if folder not in self._resumed_folders:
+            self._resumed_folders.add(folder)
+            earlier = self._counts[folder].add_stored(stored, forecast)
+            self.ended += earlier
+            self._earlier += earlier
 
     def follow(self, plan: Plan, later: Iterable[Forecast] = (), folder: str = ".") -> None:
         """Track a plan and the work after it. `folder` is relative to the command's folder."""
@@ -42,8 +53,12 @@ class CommandProgress(SweepProgress):
     def _counts(self) -> dict[str, RunCount]:
         return defaultdict(RunCount)  # By folder.
 
+    @cached_property
+    def _resumed_folders(self) -> set[str]:
+        return set()
+
     def _count(self, run: RunSpec, /) -> None:
-        self.was_last_counted = self._counts[self.folder].add(run, self.plan)
+        self.was_last_counted = self._counts[self.folder].add(run, self.plan.forecast)
         if self.was_last_counted:
             self.ended += 1
         else:

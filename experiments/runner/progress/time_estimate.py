@@ -146,6 +146,8 @@ class SweepProgress(SweepObserver):
         self.may_grow = False
         self._may_shrink = False
         self.ended = 0
+        self._earlier = 0
+        """How many of the `ended` runs are those of earlier commands."""
         self.under_way: dict[str, RunSpec] = {}  # By run_id, in the order in which they started.
         self.clock_s = clock_s
         self._at_once = at_once
@@ -226,8 +228,8 @@ class SweepProgress(SweepObserver):
 
     @property
     def summary(self) -> str:
-        """The run count and the remaining time, such as "8 runs or more, about 20 s"."""
-        runs = counted(self.runs, "run")
+        """This command's run count and remaining time, such as "8 runs or more, about 20 s"."""
+        runs = counted(self.runs - self._earlier, "run")
         if self._may_shrink:
             runs = f"roughly {runs}" if self.may_grow else f"at most {runs}"
         elif self.may_grow:

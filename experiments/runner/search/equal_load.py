@@ -93,7 +93,7 @@ class EqualLoadPlan(PeakPlan):
         known = [
             Forecast(run_of(self.suite, point, repeat), may_grow=True, may_be_stored=True)
             for point in chain(*self._curves().values())
-            for repeat in range(self.suite.repeats)
+            for repeat in range(self.suite.repeats_min)
         ]
         return [*known, *self.after_steps()]
 
@@ -101,7 +101,7 @@ class EqualLoadPlan(PeakPlan):
         """Yield the probes that are expected, but not yet chosen."""
         for search, curve in self._fixed_curves().items() if self.suite.p99_limit_ms else ():
             peak_rps, probes = _expected_peak_rps(search), self._probes(search, curve)
-            runs = self.suite.repeats * (PROBES_MEAN - len(probes))
+            runs = self.suite.repeats_min * (PROBES_MEAN - len(probes))
             if runs > 0 and not all(map(self._rate_search.measured, [*curve, *probes])):
                 typical = run_of(self.suite, search.at_rate(peak_rps, CURVE_SHARES[1] * peak_rps))
                 yield Forecast(typical, runs, may_grow=True, may_be_stored=True)
@@ -113,7 +113,7 @@ class EqualLoadPlan(PeakPlan):
             run_of(self.suite, point, repeat).run_id: start
             for search, curve in self._curves().items()
             for point, start in self._walk(search, curve, reference_rps)
-            for repeat in range(self.suite.repeats)
+            for repeat in range(self.suite.repeats_min)
         }
         return [run._replace(walk=starts.get(run.run_id)) for run in runs]
 
@@ -180,13 +180,15 @@ class EqualLoadPlan(PeakPlan):
     ) -> dict[Search, list[float]]:
         """Return the ascending rates for each peak: a whole curve if only the protocol varies.
 
-        All get the reference rate, and the suite's preferred rate, which a baseline may have.
+        A suite that leaves its load open gets no curve. All get the reference rate, and the suite's
+        preferred rate, which a baseline may have.
         """
         # Hosts without a peak get only the rates that all curves share.
         lowest_rps = min(peaks_rps.values())
         ends_rps = [rps if search.has_peak else lowest_rps for search, rps in peaks_rps.items()]
         shared_rps = {reference_rps, self.suite.reference_rate_rps} - {0.0}
         is_whole = self.suite.varies_only_protocol() and all(map(_has_curve, peaks_rps))
+        is_whole &= bool(self.suite.as_asked().load)
         own_rps = curve_rates_rps(ends_rps) if is_whole else [[] for _ in ends_rps]
         return {
             search: sorted({*shared_rps, *_unless_near_stored(search, rates_rps)})

@@ -34,9 +34,13 @@ def light_rate_rps(peaks_rps: Mapping[Search, float]) -> float:
     """Return the latest candidate for the reference rate. It may not have run yet."""
     limits_rps = starmap(light_limit_rps, peaks_rps.items())
     highest_rps = half_peak_rate_rps(peaks_rps.values())
-    # Real hosts must fill their store in about the time of the run, or the price gets its mark.
+    # Within the run, real hosts must fill their store and give the p99 its samples.
     filling = (requests_before_steady(each.peak) for each in peaks_rps if each.has_real_cpus)
-    lowest_rps = min(max(filling, default=0) / margins.REAL_REFERENCE_DURATION_S_MAX, highest_rps)
+    needed_rps = (
+        max(margins.REAL_REFERENCE_RPS_MIN, requests / margins.REAL_REFERENCE_DURATION_S_MAX)
+        for requests in filling
+    )
+    lowest_rps = min(max(needed_rps, default=0), highest_rps)
     rate_rps = round_rate_rps(max(lowest_rps, min([highest_rps, *limits_rps])))
     for _ in range(LOWERINGS_MAX):
         first_repeats = (
@@ -68,6 +72,7 @@ def light_limit_rps(search: Search, peak_rps: float) -> float:
         return BUSY_SHARE * unbatched_capacity_rps(search.peak)
     peak = search.peak
     if peak.has_real_hosts and peak.protocol in PROTOCOLS.built_in():
+        # A quota that is lifted still says what share of the machine each host can count on.
         unbatched_rps = (peak.soft_quota_cores or 1) * unbatched_capacity_rps(modelled(peak))
         return min(PEAK_SHARE * peak_rps, BUSY_SHARE * unbatched_rps)
     return PEAK_SHARE * peak_rps

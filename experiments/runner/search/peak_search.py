@@ -20,11 +20,12 @@ from operator import itemgetter
 
 from msgspec.structs import asdict, replace
 
+from experiments.runner.defaults.corrections import Corrections
+from experiments.runner.defaults.given_loads import points_with_given_load
 from experiments.runner.plan import Forecast, Plan
 from experiments.runner.planning import margins
 from experiments.runner.planning.method import Method
 from experiments.runner.planning.simulation_cost import run_s
-from experiments.runner.search.corrections import Corrections
 from experiments.runner.search.peak_settings import PeakSettings
 from experiments.runner.search.trials import Trial, best_rps, best_trial
 from experiments.schema.peak_roles import AT, BELOW, TRIAL
@@ -190,7 +191,7 @@ class Search:
         """Return the next trial, which also stands for later trials and the runs of `points`."""
         assert self.next is not None
         chosen_loads = 1 + self._suite.loads_below_peak if self.has_peak else 1
-        runs = self._suite.repeats * (len(self._loads) or chosen_loads)
+        runs = self._suite.repeats_min * (len(self._loads) or chosen_loads)
         trials = TRIALS_AFTER_LATER if self.trials else TRIALS_AFTER_FIRST
         if self.next.config.backend != "simulation":  # A simulated trial is also a run of `points`.
             trials += 1
@@ -203,13 +204,13 @@ class Search:
         runs = [
             run_of(self._suite, point, repeat)
             for point in self.points()
-            for repeat in range(self._suite.repeats)
+            for repeat in range(self._suite.repeats_min)
         ]
         return [run for run in runs if not _repeats_a_trial(run)]
 
 
 class SuiteAtPeaks(Suite, frozen=True, kw_only=True):
-    """A suite whose points are those that its searches have found."""
+    """A suite whose points are those that its plan has found."""
 
     found: tuple[RunConfig, ...]
 
@@ -229,7 +230,8 @@ class PeakPlan(Plan):
 
     def __init__(self, suite: Suite, answers: Answers) -> None:
         self.suite = suite
-        self.searches = list(_create_searches(suite, Corrections(suite, answers)))
+        self._corrections = Corrections(suite, answers)
+        self.searches = list(_create_searches(suite, self._corrections))
         self._under_way: dict[str, Search] = {}
         self.next_stage: list[Forecast] = []
         """The runs that are known to follow the trials."""
@@ -241,11 +243,11 @@ class PeakPlan(Plan):
     def steps(self) -> list[list[RunConfig]]:
         """Return the points of the finished searches, in groups that depend only on earlier ones.
 
-        Points with faults have no search, and stay as they are.
+        Points with faults have no search.
         """
         finished = [search for search in self.searches if search.next is None]
         found_points = [point for search in finished for point in search.points()]
-        return [found_points + [point for point in self.suite.points() if point.faults]]
+        return [found_points + list(points_with_given_load(self.suite, self._corrections))]
 
     def known_points(self) -> Iterator[RunConfig]:
         """Yield a trial of each search, and the points that are known or expected to follow."""

@@ -43,6 +43,7 @@ from experiments.schema.rows import Run
 from experiments.schema.validity import OK, is_valid_run
 from experiments.suite import SHOWN_CHOICES
 from experiments.suite.definition import without_keys
+from experiments.suite.fitted import fit
 from experiments.suite.run_config import (
     SYSTEM_SETTINGS,
     UNPLANNED_WINDOWS,
@@ -57,6 +58,8 @@ TUNED = tuple(sorted(settings_with(Trait.TUNED), key=clients_first))
 
 _TUNED_FOR_SYSTEMS = ("clients", *(key for key in TUNED if key not in SYSTEM_SETTINGS))
 """The tunable settings of an external system, which keeps its own configuration."""
+
+_LAGGING = "lagging_replicas"
 
 REACHED_SHARE = 0.95
 """Share of the computed capacity at which a search ends."""
@@ -99,12 +102,22 @@ class PeakSettings:
         self.asked = _with_accepted(replace(asked, tuned=" ".join([*free, *fair])), fair)
         """The user's point. Its `tuned` names the settings that the search chooses."""
         self.fixed = fixed
+        self._method = method
         self._trial_length = asked.run_length if "run_length" in fixed else "fixed"
         self.has_real_cpus = self._sizing.has_real_event_loops or self._sizing.is_system
         self._steps = Steps(self._sizing)
         self._speedup_min = (
             REAL_SPEEDUP_MIN if self._sizing.has_real_event_loops else margins.SPEEDUP_MIN
         )
+
+    @property
+    def _lifts_quota(self) -> bool:
+        """Whether the reference rate runs without the soft quota, which the user did not set.
+
+        With a p99 limit it keeps the quota, because all rates of the curve need the same hosts.
+        """
+        is_chosen = self.asked.soft_quota_cores > 0 and "soft_quota_cores" not in self.fixed
+        return is_chosen and not self._method.has_limit
 
     @cached_property
     def _first_trial(self) -> RunConfig:
@@ -222,7 +235,9 @@ class PeakSettings:
 
         With `is_brief`, it ends after a fixed time, even if its p99 would need more requests.
         """
-        config = rates.at_rate(peak, peak_rps, rate_rps)
+        config = rates.at_rate(peak, peak_rps, rate_rps, self._method.tail_share)
+        if is_brief and self._lifts_quota:  # Throttling would dominate a light load's latency.
+            config = fit(config, {"soft_quota_cores": 0.0})
         if self._sizing.has_real_event_loops:
             config = rates.on_real_hosts(config, peak, peak_rps, is_reference=is_brief)
         if is_brief:
@@ -239,6 +254,9 @@ class PeakSettings:
         """
         change = without_keys(kept, change)
         changed = self._sizing.change(config, change)
+        is_open = self._method.has_defaults and _LAGGING not in (*self.fixed, *config.tuned.split())
+        if is_open and _LAGGING in change:
+            changed = fit(changed, {_LAGGING: change[_LAGGING]})
         is_short = changed.load_s <= margins.CORRECTED_LENGTH_FACTOR_MAX * config.load_s
         can_run = is_short and is_affordable(changed) and not any(conflicts(changed))
         return changed if can_run and changed != config else None

@@ -15,7 +15,7 @@ import pandas as pd
 from actors.notation.formatting import round_significant
 from experiments.analysis.curves.curve import RESOLUTION, Curve
 from experiments.analysis.curves.segment import OFFERED
-from experiments.analysis.estimates.estimate import Estimate
+from experiments.analysis.estimates.estimate import Estimate, is_at_most
 from experiments.analysis.estimates.points import summarise
 from experiments.schema.measures import P99, THROUGHPUT
 from experiments.schema.peak_roles import AT, RATE
@@ -31,6 +31,9 @@ IDLE_SHARE = 0.02
 
 PROBES_MEAN = 3
 """How many probes a search is expected to take."""
+
+_UPPER_SHARES = (0.7, 0.9)
+"""Before a limit counts as unreachable, a curve has rates near these shares of its peak."""
 
 _STEP = RESOLUTION - 0.006
 """The widest factor between two rates that is within the `RESOLUTION` after rounding."""
@@ -52,25 +55,26 @@ class RateSearch:
         peak_rps, measured = at_peak[THROUGHPUT], list(map(self.measured, curve))
         while measured and all(measured):
             known = Curve(filter(None, measured), peak_rps)
-            if (rate_rps := _next_rate_rps(known, self._suite.p99_limit_ms)) is None:
+            if (rate_rps := _next_rate_rps(known, at_peak, self._suite.p99_limit_ms)) is None:
                 return
             yield (probe := at_rate(rate_rps))
             measured.append(self.measured(probe))
 
     def measured(self, config: RunConfig) -> Point | None:
         """Return the medians of a point, unless a repeat is missing or has failed."""
-        runs = (run_of(self._suite, config, repeat) for repeat in range(self._suite.repeats))
+        runs = (run_of(self._suite, config, repeat) for repeat in range(self._suite.repeats_min))
         points = [self._points.get(run.run_id) for run in runs]
         return points[0] if all(points) else None
 
 
-def _next_rate_rps(curve: Curve, limit_ms: float) -> float | None:
+def _next_rate_rps(curve: Curve, at_peak: Point, limit_ms: float) -> float | None:
     """Return the rate of the next probe, or None if the search has ended."""
     bracket = curve.within(limit_ms)
     if bracket.is_narrow:
         return None
     if not bracket.met:
-        return _towards_lower_p99_rps(curve)
+        peak_meets_limit = is_at_most(at_peak, P99, limit_ms)
+        return _towards_lower_p99_rps(curve) or _upwards_rps(curve, up_to_peak=peak_meets_limit)
     met_rps, missed_rps = bracket.met_rps, bracket.missed_rps
     if missed_rps <= RESOLUTION**2 * met_rps:  # The middle ends the search, whatever its p99.
         return round_significant(math.sqrt(met_rps * missed_rps), 3)
@@ -100,6 +104,19 @@ def _towards_lower_p99_rps(curve: Curve) -> float | None:
         return round_significant((low_rps + high_rps) / 2, 3) if is_wide else None
     idle_rps = round_significant(IDLE_SHARE * curve.peak_rps, 1)
     return idle_rps if idle_rps < rates_rps[0] else None
+
+
+def _upwards_rps(curve: Curve, *, up_to_peak: bool) -> float | None:
+    """Return the next rate above all measured ones; None if they come close enough to the peak.
+
+    A batch delay keeps the p99 flat until batches fill within it, so low rates show no trend. The
+    search does not go on beyond a rate that the hosts did not sustain.
+    """
+    highest = curve.points[-1]
+    shares = (*_UPPER_SHARES, 1 / _STEP) if up_to_peak else _UPPER_SHARES
+    rates_rps = (round_significant(share * curve.peak_rps, 3) for share in shares)
+    higher_rps = (each for each in rates_rps if each > _STEP * highest[OFFERED])
+    return next(higher_rps, None) if highest in curve.sustained else None
 
 
 def _halfway_rps(low_rps: float, end_rps: float) -> float:

@@ -24,7 +24,7 @@ _UTILIZATION_AIM = 1.25
 _REAL_STEP_FACTOR_MIN = 4.0
 """A real CPU gains slowly from larger batches, and each trial takes real time."""
 
-_REAL_LATENCY_S_MAX = 1.0
+_REAL_LATENCY_S_MAX = 0.5
 """Busy real hosts get clients for at most this latency, at which batches are amply large."""
 
 _REAL_GROWTH_MIN = 1.5

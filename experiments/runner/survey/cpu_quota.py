@@ -1,7 +1,7 @@
-"""Chooses the soft quota of a suite with `fills_cpu`, so that the hosts' CPUs are the bottleneck.
+"""Chooses the soft quota of hosts that lack cores of their own, so that they share no CPU.
 
-Hosts without cores of their own get a share of their machine. If their links would fill first, they
-get less. How many requests a share serves depends on the machine, so pilots measure that.
+They get equal shares of their machine. With `fills_cpu`, they get less if their links would fill
+first. How many requests a share serves depends on the machine, so pilots measure that.
 """
 
 import logging
@@ -41,16 +41,21 @@ def with_quota(suite: Suite, nodes: Sequence[Node], hosts: int, pilot: Pilot) ->
     points = [
         point
         for point, given in suite.asked()
-        if point.has_real_hosts and "soft_quota_cores" not in given
+        if point.has_real_hosts and "soft_quota_cores" not in given and not point.cores_per_host
     ]
     are_allowed = all(with_soft_quota(point, _PILOT_CORES) != point for point in points)
     has_cgroups = any(node.has_cgroup_quota for node in nodes if node.takes_hosts)
-    if not (suite.fills_cpu and nodes and points and are_allowed) or has_cgroups:
+    if not (suite.quota_rule and nodes and points and are_allowed) or has_cgroups:
         return suite
-    cores_max = min(fairness.host_cores(nodes, hosts), _cores_within_links(suite, pilot))
-    if cores_max >= 1:
-        return suite
-    cores = _step_below(cores_max)
+    cores = fairness.host_cores(nodes, hosts)
+    if QUOTA_CORES_MIN <= suite.preferred_quota_cores <= cores:
+        cores = suite.preferred_quota_cores
+    else:
+        if suite.fills_cpu and suite.searches_peaks:
+            cores = min(cores, _cores_within_links(suite, pilot))
+        if cores >= 1:
+            return suite
+        cores = _step_below(cores)
     actors_max = fairness.survey_of(nodes, hosts, cores).client_actors_max
     return _at_quota(suite, replace(suite.survey, client_actors_max=actors_max), cores)
 

@@ -1,4 +1,4 @@
-"""Finds out what a suite's nodes allow, before a search on unmodelled hosts begins.
+"""Finds out what a suite's nodes allow, before a sweep on unmodelled hosts begins.
 
 A folder is surveyed once. Its runs are then a function of its suite, its survey and its rows, so
 counting the missing ones needs no connection.
@@ -41,9 +41,12 @@ class SurveyingBackend(Protocol):
 
 def run_to_survey(suite: Suite) -> RunSpec | None:
     """Return the suite's largest run on unmodelled hosts, if it still needs a survey."""
-    if suite.survey is not None or not suite.searches_peaks:
+    if suite.survey is not None or not (suite.searches_peaks or suite.chosen):
         return None
     real = [point for point in suite.points() if point.has_real_hosts]
+    has_quota = suite.quota_rule or any(point.soft_quota_cores for point in real)
+    if not (suite.searches_peaks or has_quota):
+        return None
     largest = max(
         real, key=lambda point: (point.replicas, point.soft_quota_cores or 1), default=None
     )
@@ -56,7 +59,9 @@ def with_survey(suite: Suite, backend: SurveyingBackend, largest: RunConfig) -> 
     links, failure = _retried(partial(backend.measure_links, largest)) if nodes else ([], failure)
     survey = fairness.survey_of(nodes, largest.replicas, largest.soft_quota_cores, links)
     request_bytes = fairness.large_request_bytes(survey.link_mbit_s)
-    suite = replace(suite, survey=replace(survey, request_bytes=request_bytes, failure=failure))
+    survey = replace(survey, request_bytes=request_bytes, failure=failure)
+    survey = replace(survey, hosts=largest.replicas, quota_rule=suite.quota_rule)
+    suite = replace(suite, survey=survey)
     return with_quota(suite, nodes, largest.replicas, partial(_throughput_rps, backend))
 
 

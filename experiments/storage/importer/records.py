@@ -87,7 +87,7 @@ def _covers(
     suite: Suite, asked: pd.DataFrame, settled: _Settled | None, revision: Revision
 ) -> bool:
     """Return whether a folder looks finished. A copy may have lost its hidden mark."""
-    repeats = 1 if suite.precision else suite.repeats
+    repeats = 1 if suite.precision else suite.repeats_min
     if revision.prices_at_light_load and asked["tuned"].any():  # Only 1.2 settles its searches.
         of_suite = _SettledSuite(suite.point_count, suite.load, suite.p99_limit_ms)
         if not (

@@ -82,7 +82,7 @@ BEFORE_ADDED: Mapping[str, Any] = {
     "cpu_us_per_replicated_request": 0.0, "groups": 1, "group_replicas": 0, "execution_threads": 1,
     "slow_hosts": "", "lagging_replicas": "leave_behind", "group_leaders": "balanced",
     "hot_host_fraction": 0.0, "arrival_tick_ms": 0.05, "hosts_down": "", "pairing": "in_turn",
-    "planned": "", "soft_quota_cores": 0.0,
+    "planned": "", "soft_quota_cores": 0.0, "kv_start": "empty", "fitted": "",
 }  # fmt: skip
 """The value that each setting had before it existed. Entries never change; see `former_values`."""
 

@@ -27,7 +27,7 @@ from experiments.metrics.measurement_window import measured_window
 from experiments.metrics.stopping_rule import CHANGE_SHARE_MAX, INTERVAL_SHARE_MAX
 from experiments.schema.bottleneck import RESOURCES, SATURATED_SHARE
 from experiments.schema.peak_roles import AT as AT_PEAK
-from experiments.schema.points import POINT
+from experiments.schema.points import POINT, varying
 from experiments.schema.rows import Run, are_external, runs_in
 from experiments.schema.validity import has_failed, is_on_other_hardware, is_unsafe
 from experiments.storage import revision_of
@@ -37,7 +37,7 @@ from experiments.text.methods.references import cite
 from experiments.text.phrases import checked_replies, kind_of_intervals
 from experiments.text.two_limits import both_limits_phrase
 
-DESCRIBED = ("warmup_s", "duration_s", "run_length", "tuned", "planned", "peak_role")
+DESCRIBED = ("warmup_s", "duration_s", "run_length", "tuned", "planned", "fitted", "peak_role")
 """The settings that these sentences describe, so that the methods need not list them."""
 
 _TUNED_SETTINGS = {
@@ -58,10 +58,10 @@ def peaks(runs: pd.DataFrame) -> Iterator[str]:
 
     A search tries several settings. The column `peak_role` marks its final point.
     """
-    points = aggregate_repeats(runs)
-    peak_points = points[points["peak_role"] == AT_PEAK]
-    if peak_points.empty:
+    at_peaks = runs[runs["peak_role"] == AT_PEAK]
+    if at_peaks.empty:
         return
+    peak_points = aggregate_repeats(at_peaks)
     adjusted = [
         words
         for pattern, words in _TUNED_SETTINGS.items()
@@ -96,7 +96,7 @@ def rates(runs: pd.DataFrame) -> Iterator[str]:
 
 def durations(runs: pd.DataFrame) -> Iterator[str]:
     """Describe how often and how long each point was measured."""
-    points = aggregate_repeats(runs)
+    points = _repeats_by_point(runs)
     how_often = "once"
     if points["repeats"].max() > 1:
         how_often = f"{format_values(points['repeats'])} times"
@@ -111,6 +111,13 @@ def durations(runs: pd.DataFrame) -> Iterator[str]:
         else "without a warm-up"
     )
     yield f"We measured each point {how_often}, for {format_values(lengths_s)} s {warmup}."
+
+
+def _repeats_by_point(runs: pd.DataFrame) -> pd.DataFrame:
+    """Return the `repeats` and the `precision` of each point, without the cost of its medians."""
+    precisions = runs.get("precision", pd.Series(0.0, runs.index))
+    by_point = precisions.groupby([runs[key] for key in varying(runs, POINT)], dropna=False)
+    return pd.DataFrame({"repeats": by_point.size(), "precision": by_point.max()})
 
 
 def steady_state(runs: pd.DataFrame) -> Iterator[str]:
@@ -149,7 +156,7 @@ def _run_length_rule(run: Run) -> str:
 
 def intervals(runs: pd.DataFrame) -> Iterator[str]:
     """Describe what the numbers and their intervals are."""
-    if kind := kind_of_intervals(aggregate_repeats(runs)):
+    if kind := kind_of_intervals(_repeats_by_point(runs)):
         yield (
             f"We report the median of the repeats and {kind}, and call two results different only "
             "if the 95% interval of their ratio excludes 1."
@@ -162,10 +169,11 @@ def stopping_rule(runs: pd.DataFrame) -> Iterator[str]:
     The precision is the largest accepted distance from a median to the end of its confidence
     interval, in percent of the median.
     """
-    points = aggregate_repeats(runs)
-    precision = points["precision"].max()
-    if not precision or points["repeats"].max() == 1:
+    counts = _repeats_by_point(runs)
+    precision = counts["precision"].max()
+    if not precision or counts["repeats"].max() == 1:
         return
+    points = aggregate_repeats(runs)
     yield (
         "We repeated a point until the intervals of its throughput and 99th percentile were "
         f"within {precision:g}% of the median."

@@ -12,7 +12,7 @@ from numpy.typing import ArrayLike
 
 from actors.notation.formatting import counted_values, format_values, listed
 from experiments.analysis.last_suite import last_survey
-from experiments.analysis.real_cores import CoreKind, cores_by_kind
+from experiments.analysis.real_cores import CoreKind, cores_by_kind, has_lifted_quota
 from experiments.analysis.real_hardware import has_clients_on_hosts
 from experiments.schema.rows import are_external
 from experiments.storage.presentations import protocol_name
@@ -42,9 +42,13 @@ def versions(runs: pd.DataFrame) -> str:
 def hosts(runs: pd.DataFrame) -> Iterator[str]:
     """Describe the links and the cores of real hosts, and whether clients shared their nodes."""
     yield from for_each(runs, [runs["link_mbit_s"] > 0], _links_clause)
-    for kind, cores in cores_by_kind(runs).items():
+    is_lifted = has_lifted_quota(runs)
+    limited = runs[~is_lifted]
+    for kind, cores in cores_by_kind(limited).items():
         clause = _CORES[kind].format(counted_values(cores, "core"))
-        yield from _about_some(runs, runs.index.isin(cores.index), clause)
+        yield from _about_some(limited, limited.index.isin(cores.index), clause)
+    if is_lifted.any():
+        yield "At the reference rate, hosts had no soft quota, which would have dominated latency."
     yield from _about_some(runs, has_clients_on_hosts(runs), "clients shared a node with a host")
 
 

@@ -40,7 +40,7 @@ _POPULARITY = ["kv_zipf_skew", "kv_popular_keys", "kv_conflict_fraction"]
 
 DESCRIBED = (
     *("clients", "arrival_rate_rps", "service", "workload", "request_bytes", "reads_from"),
-    *("kv_keys", "kv_value_sizes", "kv_trace", "client_groups", *_MIX, *_POPULARITY),
+    *("kv_keys", "kv_start", "kv_value_sizes", "kv_trace", "client_groups", *_MIX, *_POPULARITY),
 )
 """The settings that these sentences describe, so that the methods need not list them."""
 
@@ -116,8 +116,8 @@ def independence(runs: pd.DataFrame) -> Iterator[str]:
 
 def service(runs: pd.DataFrame) -> Iterator[str]:
     """Describe what was replicated, and what it held."""
-    # With "mixed" writes, the store starts empty. With any other kind, it is filled beforehand.
-    starts_empty = (runs["kv_writes"] == "mixed") & (runs["service"] == "kv")
+    starts_empty = (runs["kv_writes"] == "mixed") & (runs["kv_start"] == "empty")
+    starts_empty &= runs["service"] == "kv"
     yield from for_each(
         runs, ["service", "kv_trace", starts_empty, "kv_value_sizes"], _service_clause
     )
@@ -142,7 +142,7 @@ def _service_clause(runs: pd.DataFrame) -> str:
     if run["kv_value_sizes"] != "fixed":
         # The name of the distribution becomes an adverb, such as "uniformly".
         size += f" on average ({run['kv_value_sizes']}ly distributed)"
-    if run["kv_writes"] == "mixed":
+    if (run["kv_writes"], run["kv_start"]) == ("mixed", "empty"):
         key_count = counted_values(runs["kv_keys"], "key")
         return (
             f"the service was an initially empty key-value store with {key_count} "

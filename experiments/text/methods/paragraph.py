@@ -12,15 +12,17 @@ from pathlib import Path
 import pandas as pd
 
 from actors.notation.formatting import counted_values, format_values, listed
-from experiments.analysis.last_suite import with_last_suite
+from experiments.analysis.last_suite import last_chosen, with_last_suite
 from experiments.schema.points import is_planned
 from experiments.schema.rows import are_external
 from experiments.schema.validity import is_valid
 from experiments.schema.variants import has_groups
+from experiments.schema.wide_tables import with_plain_texts
 from experiments.storage import revision_of
 from experiments.storage.presentations import protocol_name
 from experiments.suite.defaults import default_settings
 from experiments.suite.run_config import WINDOWS
+from experiments.text.chosen_text import chosen_sentences
 from experiments.text.methods import (
     about_hosts,
     about_measurement,
@@ -64,7 +66,8 @@ def cited(runs: pd.DataFrame) -> list[str]:
 
 
 def _paragraph(runs: pd.DataFrame, folder: Path | None) -> str:
-    valid = with_message_sizes(runs[is_valid(runs)].reset_index(drop=True), folder)
+    valid = with_plain_texts(runs[is_valid(runs)].reset_index(drop=True))
+    valid = with_message_sizes(valid, folder)
     valid = with_last_suite(valid, folder) if folder else valid
     sentences = [sentence for subject in SUBJECTS for sentence in subject(valid)]
     return " ".join([*sentences, *about_measurement.exclusions(runs)])
@@ -140,6 +143,11 @@ def _other_settings(runs: pd.DataFrame) -> Iterator[str]:
         yield f"Paxoscope chose {listed(planned)} automatically for each point."
 
 
+def _defaults(runs: pd.DataFrame) -> Iterator[str]:
+    """Say which of the open settings Paxoscope has chosen."""
+    return chosen_sentences(last_chosen(runs), runs["fitted"].unique())
+
+
 SUBJECTS: Sequence[Callable[[pd.DataFrame], Iterator[str]]] = (
     _systems,
     _groups,
@@ -164,6 +172,7 @@ SUBJECTS: Sequence[Callable[[pd.DataFrame], Iterator[str]]] = (
     about_hosts.timeouts,
     _former_elections,
     _other_settings,
+    _defaults,
     about_measurement.peaks,
     about_measurement.rates,
     about_measurement.durations,

@@ -3,6 +3,7 @@
 import socket
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from types import SimpleNamespace
 
 import pytest
 
@@ -32,6 +33,21 @@ def test_a_transfer_moves_data_with_every_peer(is_uplink: bool) -> None:
         assert all(each.result().socket_mbit_s > 0 for each in assisting)
     assert measured.socket_mbit_s > 0
     assert measured.interface_mbit_s > 0
+
+
+@pytest.mark.parametrize("mbit_s", [100, 0])
+def test_a_counter_is_timed_from_change_to_change(
+    monkeypatch: pytest.MonkeyPatch, mbit_s: int
+) -> None:
+    clock = SimpleNamespace(now_s=0.25, monotonic=lambda: clock.now_s)
+    monkeypatch.setattr(link_probe, "time", clock)
+    changes = link_probe._CounterChanges(lambda: mbit_s * (clock.now_s // 1))  # Once per second.
+
+    while not changes.is_measured(link_probe.MEASURED_S):
+        clock.now_s += link_probe.POLL_S
+        changes.poll()
+
+    assert changes.rate_per_s == pytest.approx(mbit_s, rel=0.01)
 
 
 def test_strangers_get_no_data_and_do_not_stop_a_transfer() -> None:

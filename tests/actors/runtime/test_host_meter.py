@@ -2,6 +2,7 @@
 
 import math
 import socket
+from collections.abc import Callable
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -56,7 +57,7 @@ def test_a_declared_quota_that_is_no_number_is_named(
 def test_counts_never_decrease_and_an_idle_node_does_not_read_its_queues(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    sent = iter([500.0, 600.0, 0.0])
+    sent = iter([100.0, 0.0])
     monkeypatch.setattr(
         Interface, "counts", lambda _: {"network_bytes_out": next(sent), "network_bytes_in": 0.0}
     )
@@ -65,6 +66,48 @@ def test_counts_never_decrease_and_an_idle_node_does_not_read_its_queues(
     meter = HostMeter("192.0.2.1", is_alone=True)  # The address is only looked up on this machine.
     for gauges, counts in (meter.sample(), meter.sample()):
         assert (gauges["send_queue_bytes"], counts["interface_bytes_out"]) == (0, 100)
+
+
+def sample_link(monkeypatch: pytest.MonkeyPatch, sent_by: Callable[[float], float]) -> list[tuple]:
+    """Return the sent bytes and the queue in 60 samples of a card that shows `sent_by(time_s)`."""
+    clock = SimpleNamespace(monotonic=lambda: 0.0, thread_time=lambda: 0.0)
+    monkeypatch.setattr(host_meter, "time", clock)
+    monkeypatch.setattr(host_meter, "bytes_waiting_for_network", lambda _: (9000, 0))
+    monkeypatch.setattr(
+        Interface,
+        "counts",
+        lambda _: {"network_bytes_out": sent_by(clock.monotonic()), "network_bytes_in": 0.0},
+    )
+    meter, samples = HostMeter("192.0.2.1", is_alone=True), []
+    for tenths in range(60):
+        clock.monotonic = lambda tenths=tenths: tenths / 10
+        gauges, counts = meter.sample()
+        samples.append((counts["interface_bytes_out"], gauges["send_queue_bytes"]))
+    return samples
+
+
+@pytest.mark.parametrize("phase_s", [0.13, 0.45, 0.65, 0.93])
+def test_a_card_that_refreshes_once_per_second_shows_its_rate_and_its_queue(
+    monkeypatch: pytest.MonkeyPatch, phase_s: float
+) -> None:
+    samples = sample_link(monkeypatch, lambda now_s: 1e6 * max(0, phase_s + (now_s - phase_s) // 1))
+    sent, queues = zip(*samples, strict=True)
+    assert (sent[35] - sent[10]) / 2.5 == pytest.approx(1e6, rel=0.04)
+    assert sent[45] - sent[44] == pytest.approx(1e5)
+    assert all(queues[10:])
+
+
+def test_a_slow_card_that_stops_counting_is_idle(monkeypatch: pytest.MonkeyPatch) -> None:
+    samples = sample_link(monkeypatch, lambda now_s: 1e6 * min(2, now_s // 1))
+    assert samples[35] == samples[-1]
+
+
+def test_a_card_that_counts_each_packet_is_not_smoothed(monkeypatch: pytest.MonkeyPatch) -> None:
+    def sent_by(now_s: float) -> float:  # With a pause, as after a crash.
+        return 1e6 * (min(now_s, 2) + max(0, now_s - 3))
+
+    sent = [total for total, _ in sample_link(monkeypatch, sent_by)]
+    assert sent == pytest.approx([sent_by(tenths / 10) for tenths in range(60)])
 
 
 def test_queues_that_cannot_be_read_are_unknown_on_an_idle_node_too(

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from actors.operating_system import CoreWait
-from actors.runtime.soft_quota import BURST_S, SLICE_S, SoftQuota, lift_quotas
+from actors.runtime.soft_quota import ARREARS_S, BURST_S, SLICE_S, SoftQuota, lift_quotas
 
 CORES = 0.1
 
@@ -15,6 +15,7 @@ class Actor:
     def __init__(self, folder: Path, host: int = 0, dilation: float = 1.0, clock=None) -> None:
         self.clock = clock or [100.0]
         self.cpu_s = 0.0
+        self.service_cpu_s = 7.0  # From earlier runs of its process.
         self.while_asleep = lambda wakes_at: None
         self.quota = SoftQuota(
             CORES,
@@ -23,6 +24,7 @@ class Actor:
             dilation,
             now=lambda: self.clock[0],
             cpu_s=lambda: self.cpu_s,
+            service_cpu_s=lambda: self.service_cpu_s,
             sleep=self._sleep,
         )
 
@@ -111,6 +113,24 @@ def test_quota_is_lost_only_if_it_expires_while_the_host_has_no_core(
     waited_s[0] += core_wait_s
     actor.work(0.003)
     assert actor.quota.totals()["quota_lost_s"] == pytest.approx(lost_s, abs=0.01)
+
+
+def test_the_event_loop_pays_for_the_threads_of_its_service(tmp_path: Path) -> None:
+    actor = Actor(tmp_path)
+    actor.service_cpu_s += 0.09
+    assert actor.work(0.01) == pytest.approx(0.1 / CORES - BURST_S, abs=SLICE_S)
+    assert actor.quota.charged_s == pytest.approx(0.1)
+
+
+def test_a_thread_that_never_rests_blocks_the_event_loop_for_a_bounded_time(tmp_path: Path) -> None:
+    actor = Actor(tmp_path)
+
+    def keep_working(wakes_at: float) -> None:
+        actor.service_cpu_s += wakes_at - actor.clock[0]
+
+    actor.while_asleep = keep_working
+    actor.work(0.02, steps=5)
+    assert actor.work(0.0) == pytest.approx(ARREARS_S)
 
 
 def test_another_thread_pays_for_all_of_its_own_time(tmp_path: Path) -> None:

@@ -7,8 +7,9 @@ import msgspec
 import pytest
 
 from dashboards import folder_report
-from experiments.extras.advice.answer import ADVICE_FILE, of_designs_alone
+from experiments.extras.advice.answer import of_designs_alone
 from experiments.extras.advice.question import Question
+from experiments.storage.side_files import ADVICE_FILE
 from tests.support.results.folders import SMALL, write_results
 
 

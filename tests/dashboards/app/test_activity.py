@@ -1,5 +1,6 @@
 """Which commands pages may start, how they end and resume, and what the poll reports."""
 
+import os
 import shutil
 import subprocess
 import sys
@@ -25,7 +26,7 @@ from dashboards.app import (
 )
 from dashboards.app.background import Task
 from dashboards.app.following import Change
-from dashboards.app.pages import command_status
+from dashboards.app.pages import command_status, current_run
 from dashboards.app.result_index import ResultIndex
 from experiments.reproduction.folder import name_of
 from experiments.runner.progress.time_estimate import still_progress
@@ -345,6 +346,42 @@ def test_no_callback_hides_another(client: FlaskClient) -> None:
     """Callbacks without outputs are named after their inputs. One of them starts the polling."""
     names = [callback["output"] for callback in client.get("/_dash-dependencies").get_json()]
     assert len(set(names)) == len(names)
+
+
+def test_the_latest_sweep_is_shown_even_if_it_was_stopped_before_its_first_run(
+    results: ResultIndex, root: Path
+) -> None:
+    store_stopped(results, "intro")
+    assert "intro was stopped" in page_text(results, "/")
+    later = shutil.copytree(root / "before", results.root / "later", copy_function=shutil.copy)
+    newer_s = time.time() + 10
+    os.utime(later / "runs.parquet", (newer_s, newer_s))
+    assert activity.stopped_before_first_run(results) == ""
+
+
+def test_a_command_that_is_slow_to_stop_shows_neither_a_countdown_nor_a_button(
+    client: FlaskClient, results: ResultIndex, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(server_pipe, "PROGRAM", "input()")
+    results.background.start(Task("mine", "mine", ()))
+    write_progress(results, "mine", updated_at_s=time.time())
+    with monkeypatch.context() as patch:
+        patch.setattr(results.background, "_terminate", lambda _: None)
+        post(client, "stop", "mine")
+    (row,) = client.get("/activity").get_json()["rows"]
+    assert not row["button"]
+    for text in (row["text"], current_run.describe(results.watcher.sweeps()["mine"])):
+        assert "stopping" in text
+        assert "left" not in text
+
+
+def test_a_sweep_that_still_corrects_runs_does_not_look_finished(
+    client: FlaskClient, results: ResultIndex
+) -> None:
+    write_progress(results, "mine", ended=4, run=RUN)
+    (row,) = client.get("/activity").get_json()["rows"]
+    assert row["share"] < 1
+    assert "repeating" in row["text"]
 
 
 def test_a_token_changes_only_with_what_it_follows(results: ResultIndex, root: Path) -> None:

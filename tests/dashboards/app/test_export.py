@@ -31,7 +31,7 @@ CODE = "print('drawn')"
 def page(browser: Browser, root: Path) -> Iterator[Page]:
     """Open a page with a figure that has code, and one that has none."""
     figure = throughput_by_clients(aggregate_repeats(runs_of()))
-    conditions = html.P("Measured on hosts of a test.", id="conditions")
+    conditions = html.P(f"Measured on hosts of a test. {'<long> ' * 60}simulated", id="conditions")
     shown = [graph("with-code", figure, CODE), graph("without-code", figure), conditions]
     sample = server.Page("Sample", lambda _library, _query: shown)
     with pytest.MonkeyPatch.context() as patch, open_site(browser, root) as site:
@@ -65,6 +65,23 @@ def test_an_exported_svg_contains_the_texts_and_the_conditions(page: Page) -> No
     assert "Measured on hosts of a test." in image
     assert image.startswith("<svg")
     assert "Throughput (requests/s)" in image
+
+
+def test_an_image_of_a_dark_page_is_light_and_has_room_for_its_conditions(page: Page) -> None:
+    page.emulate_media(color_scheme="dark")
+    expect(page.locator(".main-svg").first).not_to_have_css(
+        "background-color", "rgb(255, 255, 255)"
+    )
+    image = Path(export(page, "Image (SVG)").path()).read_text()
+    page.emulate_media(color_scheme="light")
+    viewer = page.context.new_page()
+    viewer.set_content(image)
+    expect(viewer.locator("svg > rect").first).to_have_css("fill", "rgb(255, 255, 255)")
+    whole, head = (viewer.locator(each).bounding_box() for each in ("svg", ".g-gtitle"))
+    expect(viewer.locator(".g-gtitle")).to_contain_text("<long> simulated")
+    viewer.close()
+    assert whole["x"] + 8 < head["x"] < head["x"] + head["width"] < whole["x"] + whole["width"]
+    assert whole["y"] + 8 < head["y"]
 
 
 def test_the_data_can_be_exported_as_csv_repeatedly(page: Page) -> None:

@@ -12,8 +12,8 @@ from dashboards.app.form import explanations, origins, size
 from dashboards.app.form.review import Review, ready_to_start, review
 from dashboards.app.form_links import FormQuery
 from dashboards.app.pages import point_panel
-from dashboards.app.pages.result_choices import Choices
 from dashboards.app.result_index import ResultIndex
+from dashboards.report.sweep_view import SweepView
 from experiments.schema.peak_roles import AT, RATE, at_rates
 from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite, parse
@@ -90,7 +90,7 @@ def test_a_folder_with_automatic_load_can_be_continued_and_resumed(results: Resu
 def test_a_panel_offers_the_whole_curve_at_its_settings(role: str, results: ResultIndex) -> None:
     runs = results.sweep("hosts").runs
     point = runs.loc[(runs["peak_role"] == role) & (runs["replicas"] == 5), "point"].iloc[0]
-    panel = point_panel.layout(results, Choices("hosts", point=point))
+    panel = point_panel.layout(results, SweepView("hosts", point=point))
     suite, _ = ready_to_start(opened(results, *links(panel)["Measure the whole curve"]))
     assert size.is_whole_curve(suite)
     assert suite.values_of("replicas") == [5]

@@ -8,10 +8,9 @@ import pytest
 
 from dashboards.export import captions
 from dashboards.export.images import for_paper
-from dashboards.figures.catalogue import CATALOGUE
+from dashboards.figures.catalogue import CATALOGUE, entry_of
 from dashboards.figures.latency import delays, latency_by_throughput
 from dashboards.figures.open_loop import latency_at_equal_load
-from dashboards.figures.selection import figures
 from dashboards.figures.style import theme
 from dashboards.figures.throughput import throughput_by_clients, throughput_by_request_size
 from dashboards.figures.time_series.faults import runs_with_faults
@@ -24,7 +23,7 @@ from tests.support.results.result_set import results_with_faults, runs_of
 
 
 def caption(plot: theme.FigureType[...], runs: pd.DataFrame) -> str:
-    return captions.of_figure(plot, figures.draw(plot, Path(), runs), runs)
+    return captions.of_figure(plot, entry_of(plot).draw(Path(), runs), runs)
 
 
 def offered(*served_shares: float) -> pd.DataFrame:
@@ -96,7 +95,7 @@ def test_a_caption_over_time_names_the_fault_and_no_repeats_that_are_missing() -
 def test_record_size_is_not_called_request_size() -> None:
     runs = runs_of(clients=(10,)).assign(service="kv")
     runs = pd.concat([runs, runs.assign(request_bytes=1000)], ignore_index=True)
-    figure = figures.draw(throughput_by_request_size, Path(), runs)
+    figure = entry_of(throughput_by_request_size).draw(Path(), runs)
     assert "record size" in captions.of_figure(throughput_by_request_size, figure, runs)
     assert "Request size" not in figure.to_json()
 

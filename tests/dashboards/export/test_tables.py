@@ -109,9 +109,8 @@ def test_the_table_has_the_measure_of_its_ratios() -> None:
     assert ["CPU" in title for title in table][-2:] == [True, True]
 
 
-def test_the_percentile_of_the_table_defaults_to_the_suites_choice() -> None:
+def test_the_percentile_of_the_table_is_the_suites_choice() -> None:
     runs = sweep_of()
     suite_order.remember(runs, {"percentile": "p99.9"})
-    for chosen, shown in {"": "p99.9", "p95": "p95"}.items():
-        titles = " ".join(result_table(Sweep(runs).table(), chosen))
-        assert re.findall(r"p[\d.]+", titles) == ["p50", shown]
+    titles = " ".join(result_table(Sweep(runs).table()))
+    assert re.findall(r"p[\d.]+", titles) == ["p50", "p99.9"]

@@ -11,6 +11,7 @@ from dashboards.figures.drawing import crossings
 from dashboards.figures.drawing.view import View
 from dashboards.figures.latency import latency_by_throughput
 from experiments.analysis.sweep import Sweep
+from experiments.schema import suite_order
 from tests.support.results.result_set import legend_of, with_data
 from tests.support.sweeps import analysed, below_peak, missed_peaks, speedup_by_hosts, sweep_of
 
@@ -133,3 +134,13 @@ def test_each_bar_has_its_own_name_if_only_one_protocol_has_two_variants() -> No
     bars = [trace for trace in with_data(throughput(Sweep(runs))) if trace.type == "bar"]
     assert len({bar.x[0] for bar in bars}) == 3
     assert {bar.offsetgroup for bar in bars} == {None}
+
+
+def test_the_suite_s_percentile_is_drawn_with_the_interval_of_its_run() -> None:
+    interval = {"p999_interval_low_ms": 30.0, "p999_interval_high_ms": 90.0}
+    runs = sweep_of(window=[1, 2]).assign(latency_ms_p999=40.0, run_length="as_needed", **interval)
+    suite_order.remember(runs, {"measure": "latency_ms_p999"})
+    figure = headline.latency(Sweep(runs).points, View(log_y=False))
+    tail = next(figure.select_traces({"name": "JPaxos, p99.9"}))
+    assert (tail.y, tail.error_y.arrayminus, tail.error_y.array) == ((40, 40), (10, 10), (50, 50))
+    assert figure.layout.yaxis.range[1] > 90

@@ -10,9 +10,9 @@ import pytest
 import paxoscope
 from actors.cluster.demand import Place
 from actors.protocols.types import NodeId
+from dashboards.app import result_views
 from dashboards.app.figure_table import figure_to_table
 from dashboards.app.pages import point_panel, run
-from dashboards.app.pages.result_choices import Choices
 from dashboards.app.result_index import ResultIndex
 from dashboards.export.images import COLUMN_CM, for_paper
 from dashboards.figures.drawing.boxes import flow
@@ -123,7 +123,7 @@ def shown_on_pages(root: Path, name: str) -> list[bool]:
     """Return whether "Run", the point's panel, the report and Python offer the figure."""
     results, run_id = ResultIndex(root), read_runs(root / name)["run_id"].iloc[0]
     _, panel = point_panel.content(
-        results, Choices.of_link(results, f"?folder={name}&point={run_id}")
+        results, result_views.view_of(results, f"?folder={name}&point={run_id}")
     )
     report = suite_report.render_folder(root / name)
     return [

@@ -12,6 +12,7 @@ import plotly.graph_objects as go
 import pytest
 
 from dashboards.figures import headline
+from dashboards.figures.catalogue import entry_of
 from dashboards.figures.host_load import compared_runs, host_load
 from dashboards.figures.host_usage import usage_of_hosts
 from dashboards.figures.latency import (
@@ -22,7 +23,7 @@ from dashboards.figures.latency import (
     waits_after_faults,
 )
 from dashboards.figures.open_loop import latency_at_equal_load
-from dashboards.figures.selection.figures import draw
+from dashboards.figures.selection import figures
 from dashboards.figures.style import theme
 from dashboards.figures.throughput import throughput_by_clients, throughput_by_workload
 from dashboards.figures.time_series.faults import runs_with_faults
@@ -59,7 +60,7 @@ def simulated(folder: Path, axes: dict[str, list[Any]] | None = None, **base: ob
 
 def lines(plot: theme.FigureType[...], folder: Path) -> list[Any]:
     """Return the traces of a figure of the report that have data."""
-    figure: go.Figure = draw(plot, folder, store.read_runs(folder))
+    figure: go.Figure = entry_of(plot).draw(folder, store.read_runs(folder))
     return [trace for trace in figure.data if trace.x is not None and trace.x[0] is not None]
 
 
@@ -170,7 +171,7 @@ def test_clients_far_from_the_leader_wait_for_the_round_trip(tmp_path: Path) -> 
     median, tail = lines(latency_by_region, folder)
     assert [*median.x] == ["Paris", "Tokyo"]
     assert [*median.y] == [*tail.y] == near(JPAXOS_MS, JPAXOS_MS + 220)
-    labels = draw(latency_map, folder, store.read_runs(folder)).layout.annotations
+    labels = figures.figure(folder, latency_map.__name__).layout.annotations
     assert {each.text.rpartition(">")[2] for each in labels} == {"7.99 ms", "227 ms"}
 
 

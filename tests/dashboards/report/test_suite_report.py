@@ -10,7 +10,7 @@ from dashboards import folder_report
 from dashboards.figures.open_loop import latency_at_equal_load
 from dashboards.figures.style import theme
 from dashboards.figures.transport_cost import transport_costs
-from dashboards.report import plotly_script, suite_report
+from dashboards.report import plotly_script, shown_sweep, suite_report
 from experiments.storage.store import ResultsWriter
 from experiments.storage.table_files import ResultsError
 from experiments.suite import Suite
@@ -146,7 +146,7 @@ def test_the_page_loads_no_other_files(page: str) -> None:
 @pytest.fixture
 def no_figures(monkeypatch: pytest.MonkeyPatch) -> None:
     """Leave out the figures, which take most of the time."""
-    monkeypatch.setattr(suite_report, "further_figures", lambda *_: [])
+    monkeypatch.setattr(shown_sweep, "further_figures", lambda *_: [])
 
 
 @pytest.mark.long

@@ -30,7 +30,9 @@ from experiments.text import result_table
 from tests.support.fake_backend import FakeBackend, measured
 
 SUITE = """
+repeats = 1
 [base]
+soft_quota_cores = 0
 warmup_s = 0.2
 duration_s = 0.5
 [axes]
@@ -258,7 +260,7 @@ def test_the_report_is_written_and_its_path_printed(bench: Bench) -> None:
     result = _invoke("run", str(bench.suite), "--out", str(bench.out))
     answer, path = result.stdout.splitlines()[-2:]
     assert "on Ray" in result.stdout
-    assert "?" in answer, "single runs on Ray cannot show a tie"
+    assert "inconclusive" in answer, "single runs on Ray cannot show a tie"
     assert path == f"report: {bench.out / 'report.html'}"
     again = _invoke("report", str(bench.out))
     assert again.stdout == f"report: {bench.out / 'report.html'}\n"

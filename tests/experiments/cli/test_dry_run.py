@@ -35,9 +35,21 @@ def test_each_point_has_a_row_with_its_window(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     lines = printed(capsys, tmp_path / "out", *SMALL, "clients=1..4:x4", "window=auto")
-    assert [line[:2] for line in lines[2:-1]] == [["1", "2"], ["4", "2"]]
+    assert [line[:2] for line in lines[2:4]] == [["1", "2"], ["4", "2"]]
     assert lines[-1][1] == "2"
     assert not (tmp_path / "out").exists()
+
+
+@pytest.mark.parametrize("load", [(), ("clients=auto", "load=auto")])
+def test_each_modelled_point_has_its_computed_capacity_and_bottleneck(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], load: tuple[str, ...]
+) -> None:
+    lines = printed(capsys, tmp_path, "backend=simulation", "replicas=[3, 5]", *load)
+    assert any("Computed" in line for line in lines)
+    rows = [line[3:] for line in lines if line[0] == "JPaxos,"]
+    # The leader sends each request of 1,500 bytes to its followers, at 10 Mbit/s.
+    assert [float(rate) for rate, *_ in rows] == pytest.approx([416, 208], rel=0.03)
+    assert all(row[-1] == "uplink" for row in rows)
 
 
 def test_a_search_lists_its_first_trials(

@@ -26,7 +26,10 @@ pytestmark = pytest.mark.ray(own_cluster=True)
 ROOT = Path(__file__).parents[3]
 
 SUITE = """
+repeats = 1
 [base]
+soft_quota_cores = 0
+requests_per_frame_max = 0
 warmup_s = 0.5
 duration_s = 2.0
 cooldown_s = 0.0

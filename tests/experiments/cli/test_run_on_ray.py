@@ -29,7 +29,10 @@ from tests.support.safety import assert_safe
 pytestmark = pytest.mark.ray
 
 TINY = """
+repeats = 1
 [base]
+soft_quota_cores = 0
+requests_per_frame_max = 0
 replicas = 1
 clients = 4
 warmup_s = 0.1
@@ -108,7 +111,7 @@ def test_the_actors_of_a_killed_driver_end_too(suite: Path, out: Path) -> None:
 
 @pytest.mark.long
 def test_a_local_ray_that_dies_is_restarted_and_no_run_is_lost(suite: Path, out: Path) -> None:
-    suite.write_text(f"repeats = 2\n{TINY}")
+    suite.write_text(TINY.replace("repeats = 1", "repeats = 2"))
     # The clients must run until their progress has been seen, on however slow a machine.
     settings = ("protocol=unreplicated", "duration_s=4", "arrival_rate_rps=100")
     command = Command(
@@ -129,7 +132,10 @@ def test_a_local_ray_that_dies_is_restarted_and_no_run_is_lost(suite: Path, out:
 
 
 FAULTY = """
+repeats = 1
 [base]
+soft_quota_cores = 0
+requests_per_frame_max = 0
 replicas = 3
 clients = 8
 crash_model = "full"

@@ -18,6 +18,7 @@ from typer.testing import Result
 from experiments.errors import ConnectionFailed, InputError
 from experiments.jobs import dependencies, fetch, submit
 from experiments.jobs.job_file import FolderJobs, read_jobs
+from experiments.runner.defaults.suite_defaults import with_defaults
 from experiments.runner.preparation import prepare_sweep
 from experiments.runner.sweep import run_all
 from experiments.storage import environment, store
@@ -147,7 +148,8 @@ def test_the_versions_of_a_real_python_are_read(
 def test_a_job_continues_the_local_record(tmp_path: Path) -> None:
     home, on_head = tmp_path / "home", tmp_path / "head"
     on_head.mkdir()
-    suite = Suite(name="tiny", repeats=2, base={"duration_s": 0.1, "warmup_s": 0.1})
+    lengths = {"duration_s": 0.1, "warmup_s": 0.1}
+    suite = with_defaults(Suite(name="tiny", repeats=2, base={"clients": 1, **lengths}))
     with ResultsWriter(home, suite) as results, FakeBackend() as backend:
         run_all(suite, expand(suite)[:1], backend=backend, results=results)
     submit._copy_previous(suite, results, (), on_head)
@@ -203,7 +205,9 @@ def test_a_job_repeats_no_run_that_equals_another(client: FakeClient, tmp_path: 
 
 @pytest.mark.system
 def test_a_job_retries_a_damaged_run(client: FakeClient, monkeypatch: pytest.MonkeyPatch) -> None:
-    suite = Suite(name="far", base={"client_actors": 2, "clients": 2, "regions": "a b 20"})
+    stated = {"soft_quota_cores": 0.0, "requests_per_frame_max": 0, "duration_s": 5.0}
+    load = {"client_actors": 2, "clients": 2, "regions": "a b 20"}
+    suite = Suite(name="far", repeats=1, base=stated | load)
     with ResultsWriter("results/far", suite) as results, FakeBackend() as backend:
         run_all(suite, expand(suite), backend=backend, results=results)
     for path in Path("results/far/timeline").iterdir():
@@ -221,7 +225,8 @@ def test_a_job_retries_a_damaged_run(client: FakeClient, monkeypatch: pytest.Mon
 
 
 def test_no_job_repeats_what_this_or_another_release_has_finished(client: FakeClient) -> None:
-    suite = Suite(name="tiny", base={"clients": 1})
+    stated = {"clients": 1, "soft_quota_cores": 0.0, "requests_per_frame_max": 0}
+    suite = Suite(name="tiny", repeats=1, base=stated)
     Path("tiny.toml").write_text(suite.to_toml())
     with ResultsWriter("results/tiny", suite) as results, FakeBackend() as backend:
         run_all(suite, expand(suite), backend=backend, results=results)

@@ -9,7 +9,7 @@ from actors.protocols.clients.latency_histogram import bucket_value_s, percentil
 from experiments.metrics.p99_interval import (
     Latencies,
     blocks_of,
-    p99_interval_s,
+    interval_s,
     p99_interval_share,
 )
 from experiments.metrics.stopping_rule import StoppingRule
@@ -29,7 +29,7 @@ def covers(latencies: Latencies, window: range | None, utilization: float) -> bo
     # The latency of an M/M/1 queue is exponential, with the spare capacity as its rate.
     assert window
     true_s = math.log(100) / (RATE_RPS / utilization - RATE_RPS)
-    low_s, high_s = p99_interval_s(latencies, window)
+    low_s, high_s = interval_s(latencies, window)
     return low_s <= true_s <= high_s
 
 
@@ -59,7 +59,7 @@ def test_the_interval_holds_the_p99_and_never_starts_below_the_median() -> None:
     for bins in rng.integers(2, 12, 200):
         rows = [np.arange(30) % bins, rng.integers(400, 700, 30), 10 ** rng.integers(0, 4, 30)]
         (whole,) = blocks_of(np.array(rows), range(bins), 1)
-        low_s, high_s = p99_interval_s(np.array(rows), range(bins))
+        low_s, high_s = interval_s(np.array(rows), range(bins))
         assert percentile_s(whole, 50) <= low_s <= percentile_s(whole, 99) < high_s < math.inf
 
 
@@ -67,7 +67,7 @@ def test_a_tail_in_one_of_two_blocks_keeps_the_interval_near_the_p99() -> None:
     """The relative margin of the tail's share is then at its maximum, Student's t = 12.7."""
     rows = [(0, 400, 1000), (1, 400, 800), (1, 402, 200)]
     (p99_s,) = bucket_value_s(np.array([402]))
-    _, high_s = p99_interval_s(np.array(rows).T, range(2))
+    _, high_s = interval_s(np.array(rows).T, range(2))
     assert p99_s < high_s < 1.5 * p99_s
 
 
@@ -81,7 +81,7 @@ def test_a_cliff_just_above_the_p99_is_inside_the_interval() -> None:
     rows = [(number, 400, 10_000 - count) for number, count in enumerate(slow)]
     rows += [(number, 528, count) for number, count in enumerate(slow)]
     assert p99_interval_share(np.array(rows).T, range(5)) >= 9
-    ends_s = p99_interval_s(np.array(rows).T, range(5))
+    ends_s = interval_s(np.array(rows).T, range(5))
     assert ends_s == pytest.approx(bucket_value_s(np.array([400, 528])), rel=0.02)
 
 
@@ -109,3 +109,15 @@ def test_the_interval_of_a_busy_uplink_covers_its_long_run_p99(
     assert (
         sum(run["p99_interval_low_ms"] < 203.5 < run["p99_interval_high_ms"] for run in runs) >= 9
     )
+
+
+@pytest.mark.parametrize(("percent", "requests"), [(95, 4000), (99.9, 13_000)])
+@pytest.mark.parametrize("utilization", [0.2, 0.7])
+def test_the_intervals_of_other_percentiles_cover_their_true_values(
+    percent: float, requests: int, utilization: float
+) -> None:
+    true_s = -math.log(1 - percent / 100) / (RATE_RPS / utilization - RATE_RPS)
+    window = range(5, round(10 * requests / RATE_RPS) - 2)
+    runs = (mm1(seed, utilization, requests) for seed in range(100))
+    intervals_s = (interval_s(run, window, percent=percent) for run in runs)
+    assert sum(low_s <= true_s <= high_s for low_s, high_s in intervals_s) >= 90

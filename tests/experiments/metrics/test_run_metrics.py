@@ -18,7 +18,11 @@ from experiments.analysis.regions import latency_by_region
 from experiments.metrics import failover
 from experiments.metrics.failover import leaderless_s
 from experiments.metrics.health import FAULTS
-from experiments.metrics.host_usage import USAGE, host_us_per_message, usage_by_host, usage_by_run
+from experiments.metrics.host_usage import (
+    actor_usage_by_run,
+    host_us_per_message,
+    usage_by_host,
+)
 from experiments.metrics.latency_tables import over_time
 from experiments.metrics.lateness import lateness_ms, stall_s
 from experiments.metrics.measurement_window import in_window
@@ -644,18 +648,11 @@ def test_usage_of_several_runs_uses_the_window_of_each() -> None:
     runs = pd.DataFrame(
         {"run_id": ["a", "b", "c"], "warmup_s": [0.0, 0.2, 0.0], "duration_s": [0.3, 0.3, 0.3]}
     )
-    usage = usage_by_run(runs, counters)
+    usage = actor_usage_by_run(runs, counters.assign(role="replica"), with_clients=False)
     assert dict(zip(usage["run_id"], usage["cpu_cores"], strict=True)) == {
         "a": pytest.approx(2.0),
         "b": pytest.approx(1.0),
     }
-
-
-def test_usage_of_no_runs_has_its_columns() -> None:
-    runs = pd.DataFrame({"run_id": [], "warmup_s": [], "duration_s": []})
-    usage = usage_by_run(runs, _counters().assign(run_id=""))
-    assert {"run_id", "host", "leads", *USAGE, "messages_per_s_out"} == set(usage.columns)
-    assert usage.empty
 
 
 def _runs(*rows: tuple[str, int, float], outcome: str = "ok", safety: str = "ok") -> pd.DataFrame:

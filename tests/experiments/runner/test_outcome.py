@@ -11,6 +11,7 @@ from experiments.analysis.sweep_pair import SweepPair
 from experiments.storage import store
 from experiments.storage.notes import update_notes
 from experiments.suite import Suite
+from experiments.suite.run_config import BIN_S
 from experiments.text.headline import pair_answer
 from tests.support.fake_backend import FakeBackend, measured, use_fake_backends
 from tests.support.fake_reproduction import invoke
@@ -24,7 +25,10 @@ def _scattered_runs(monkeypatch: pytest.MonkeyPatch) -> None:
 
     def behave(config):
         clients = min(config.clients, 64) + 8 * (config.seed % 3)
-        return measured(replace(config, clients=clients * config.window))
+        result = measured(replace(config, clients=clients * config.window))
+        # By Little's law, all clients wait throughout each bin.
+        result.tables["timeline"]["latency_ms_sum"] = 1e3 * BIN_S * config.clients
+        return result
 
     monkeypatch.setenv("COLUMNS", "200")
     use_fake_backends(monkeypatch, lambda _: FakeBackend(behave))

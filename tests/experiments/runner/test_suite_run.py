@@ -75,10 +75,11 @@ def test_the_runs_of_all_suites_are_announced_once_and_counted_together(tmp_path
 
 @pytest.mark.long
 @pytest.mark.usefixtures("made")
-def test_a_finished_suite_is_neither_counted_nor_named(tmp_path: Path) -> None:
+def test_a_finished_suite_is_counted_but_neither_announced_nor_named(tmp_path: Path) -> None:
     run_all(tmp_path, FIRST)
     lines = run_all(tmp_path, FIRST, SECOND)
-    assert [line.split()[0] for line in lines] == ["both:", "second:", "[1/3]", "[2/3]", "[3/3]"]
+    assert [line.split()[0] for line in lines] == ["both:", "second:", "[3/5]", "[4/5]", "[5/5]"]
+    assert lines[0].startswith("both: 3 runs, about ")
 
 
 @pytest.mark.long

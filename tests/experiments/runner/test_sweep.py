@@ -62,8 +62,9 @@ class RestartingBackend(FakeBackend):
 def test_every_run_becomes_a_row(tmp_path: Path) -> None:
     backend = FakeBackend()
     _sweep(tmp_path, backend)
-    assert backend.ran == [run.config for run in expand(SUITE)]
-    assert list(store.read_runs(tmp_path)["run_id"]) == [run.run_id for run in expand(SUITE)]
+    id_of = {run.config: run.run_id for run in expand(SUITE)}
+    assert sorted(map(id_of.get, backend.ran)) == sorted(id_of.values())
+    assert list(store.read_runs(tmp_path)["run_id"]) == list(map(id_of.get, backend.ran))
 
 
 @pytest.mark.long

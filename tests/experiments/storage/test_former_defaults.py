@@ -5,12 +5,14 @@ from pathlib import Path
 import pytest
 
 from experiments.errors import InputError
+from experiments.runner.defaults.suite_defaults import with_defaults
 from experiments.runner.preparation import load_to_run
 from experiments.storage import former_defaults
 from experiments.storage.former_defaults import suite_to_rerun
 from experiments.storage.record import read_record
 from experiments.storage.store import SUITE_FILE, ResultsWriter
 from experiments.suite import Suite
+from experiments.suite.definition import Chosen
 from tests import released
 from tests.support.records import change_record
 
@@ -37,11 +39,16 @@ def restated(tmp_path: Path, revision: int, base: dict, axes=None, **overrides) 
     ],
 )
 def test_a_former_default_becomes_a_setting(tmp_path, revision, base, added) -> None:
-    stated = restated(tmp_path, revision, {"network_delay_ms": 1, **base}).base
-    assert {key: stated[key] for key in stated.keys() - base - {"backend"}} == {
-        "network_delay_ms": 1,
-        **added,
-    }
+    given = {"network_delay_ms": 1, "clients": 9, "client_timeout_ms": 90, "duration_s": 3, **base}
+    stated = restated(tmp_path, revision, given).base
+    assert {key: stated[key] for key in stated.keys() - given - {"backend"}} == added
+
+
+def test_a_suite_that_ran_as_stated_leaves_nothing_to_todays_defaults(tmp_path) -> None:
+    suite = restated(tmp_path, 8, {"backend": "ray", "service": "kv"})
+    assert with_defaults(suite).chosen == Chosen()
+    (point,) = with_defaults(suite).points()
+    assert (point.clients, point.requests_per_frame_max, point.kv_start) == (1000, 0, "empty")
 
 
 def test_a_setting_that_the_rerun_adds_has_todays_meaning(tmp_path: Path) -> None:

@@ -92,6 +92,7 @@ WITNESSES = {
     "kv_get_fraction": (0.1, KV),
     "kv_reads": ("scan", KV),
     "kv_writes": ("exchange", KV),
+    "kv_start": ("filled", KV),
     "kv_zipf_skew": (2, KV),
     "kv_popular_keys": ("scattered", {**KV, "kv_zipf_skew": 1}),
     "kv_conflict_fraction": (0.9, KV),

@@ -250,7 +250,7 @@ FILE_ERRORS = {
         "repeat: must be one of name, description, subject, measure, percentile, repeats, "
         "precision, repeats_max, peak, "
         "loads_below_peak, load, reference_rate_rps, p99_limit_ms, fills_link, fills_cpu, "
-        "survey, "
+        "preferred_quota_cores, chosen, survey, "
         "p99_ms_max, base, axes, cases; did you mean repeats?"
     ),
     "[base]\nrepeats = 2": "repeats: belongs at the top of the file, above [base]",
@@ -279,7 +279,7 @@ FILE_ERRORS = {
         "case: must be one of name, description, subject, measure, percentile, repeats, precision, "
         "repeats_max, peak, "
         "loads_below_peak, load, reference_rate_rps, p99_limit_ms, fills_link, fills_cpu, "
-        "survey, "
+        "preferred_quota_cores, chosen, survey, "
         "p99_ms_max, base, axes, cases; did you mean cases?"
     ),
     "[base]\nprotocol = jpaxos": (

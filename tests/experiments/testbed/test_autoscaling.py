@@ -21,6 +21,8 @@ pytestmark = [
 SUITE = """
 repeats = 2
 [base]
+soft_quota_cores = 0
+requests_per_frame_max = 0
 protocol = "jpaxos"
 clients = 4
 client_actors = 1

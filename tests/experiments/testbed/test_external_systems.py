@@ -16,6 +16,7 @@ from tests.support.safety import assert_safe
 pytestmark = [pytest.mark.testbed, pytest.mark.ray, needs_etcd]
 
 CUTS = """
+repeats = 1
 [base]
 protocol = "etcd"
 service = "kv"

@@ -42,7 +42,10 @@ CUT_S = 1.5
 
 # Large requests make the network the bottleneck, not the CPU, which all hosts share here.
 BIG = """
+repeats = 1
 [base]
+soft_quota_cores = 0
+requests_per_frame_max = 0
 clients = 120
 request_bytes = 8192
 batch_bytes_max = 131_072
@@ -274,7 +277,10 @@ def test_drawn_runs_speed_up_if_their_named_bottleneck_is_relaxed(bed: Testbed) 
 
 
 SMALL = """
+repeats = 1
 [base]
+soft_quota_cores = 0
+requests_per_frame_max = 0
 clients = 8
 placement = "strict_spread"
 warmup_s = 0.1

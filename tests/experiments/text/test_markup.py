@@ -23,7 +23,7 @@ from dashboards.figures.latency import latency_by_region
 from dashboards.figures.throughput import throughput_by_clients, throughput_by_workload
 from dashboards.figures.time_series.faults import runs_with_faults
 from dashboards.figures.tuning import ablation
-from dashboards.report import html, suite_report
+from dashboards.report import html, shown_sweep, suite_report
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.text.markup import figure_text, plain_text, shorten, shorten_apart
 from tests.support.results.folders import write_results
@@ -202,7 +202,7 @@ def test_an_exported_figure_has_the_names_of_users() -> None:
 
 @pytest.mark.long
 def test_a_report_shows_names_unchanged(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(suite_report, "further_figures", lambda *_: [])
+    monkeypatch.setattr(shown_sweep, "further_figures", lambda *_: [])
     monkeypatch.setattr(html, "embed_figure", lambda _: "")
     pages = []
     for number, names in enumerate((AWKWARD, [f"name {at}" for at in range(len(AWKWARD))])):

@@ -327,7 +327,7 @@ def _run(protocol: str, replicas: int, clients: int, repeat: int, noise: float) 
         **dict.fromkeys(("congested_share", "client_link_share", "disk_busy_share"), np.nan),
         **dict.fromkeys(("surveyed_uplink_mbit_s", "surveyed_downlink_mbit_s"), np.nan),
         **dict.fromkeys(("dissemination_full_share", "link_capacity_rps"), np.nan),
-        **dict.fromkeys(("unix_buffer_bytes", "lost_core_share"), np.nan),
+        **dict.fromkeys(("unix_buffer_bytes", "lost_core_share", "excess_quota_share"), np.nan),
         **dict.fromkeys(("unrecovered", "skipped_faults"), 0.0),
         **dict.fromkeys(("follower_lag_share", "starved_share", "imbalance_loss_share"), np.nan),
         **dict.fromkeys(("p99_interval_share", "compaction_cycle_s"), np.nan),

@@ -14,7 +14,7 @@ import plotly.graph_objects as go
 from dash import ALL, ClientsideFunction, Dash, Input, Output, State, dcc, html
 
 from dashboards.app import prefix
-from dashboards.app.components import report_address, report_link, select
+from dashboards.app.components import report_address, report_link, select, switch
 from dashboards.app.pages.runs.figure_menu import (
     CUSTOM,
     Selection,
@@ -24,7 +24,14 @@ from dashboards.app.pages.runs.figure_menu import (
     takes_percentile,
 )
 from dashboards.app.pages.runs.filters import filter_text
-from dashboards.app.pages.runs_state import LINEAR, LOGARITHMIC, METRICS, SETTINGS, RunsState
+from dashboards.app.pages.runs_state import (
+    ALL_SETTINGS,
+    LINEAR,
+    LOGARITHMIC,
+    METRICS,
+    SETTINGS,
+    RunsState,
+)
 from dashboards.app.result_index import ResultIndex
 from dashboards.figures.catalogue import CATALOGUE
 from dashboards.figures.drawing.curves import LATENCIES
@@ -47,6 +54,8 @@ _LABELS = {
 
 CHOICES = tuple(_LABELS)
 """The fields of `RunsState` that have a control with the id {"choice": field}."""
+
+SETTINGS_SWITCH = {"choice": "settings"}
 
 _OF_LAYOUT = {
     "x_axis": "x",
@@ -109,7 +118,15 @@ def connect(app: Dash) -> None:
 
 def choices_of(state: RunsState) -> dict[str, Any]:
     """Return the content of the store `runs-choices` for a state."""
-    return {key: getattr(state, key) for key in CHOICES}
+    return {key: getattr(state, key) for key in (*CHOICES, "settings")}
+
+
+def settings_switch(state: RunsState) -> Any:
+    """Return the table's switch for the settings that Paxoscope chose."""
+    names = {"": "Asked settings", ALL_SETTINGS: "All settings"}
+    control = switch(SETTINGS_SWITCH, "Settings in the table", names, state.settings)
+    control.style = {"position": "relative", "inset": "auto"}  # It is in no figure's corner.
+    return control
 
 
 def options(results: ResultIndex, state: RunsState) -> dict[str, dict[str, str]]:

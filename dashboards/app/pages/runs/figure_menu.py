@@ -101,7 +101,7 @@ def _label(
     as_in_command = dict(zip(names, folder_names([*map(results.path, names)]), strict=True))
     cases = label_by_folder(points.assign(folder=points["folder"].map(as_in_command)))["case"]
     labelled = points.assign(case=cases)
-    return labelled, SweptValues(labelled)
+    return labelled, SweptValues(labelled, results.origins(names).chosen)
 
 
 def can_draw(name: str, points: pd.DataFrame) -> bool:

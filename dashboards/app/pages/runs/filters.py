@@ -4,7 +4,7 @@ The control "Filter" has a text such as "replicas=5" for each value that it lets
 filters and ticks can select any points, and `narrowest` expresses them by settings where it can.
 """
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 import numpy as np
@@ -22,10 +22,11 @@ Where = dict[str, list[Any]]
 class SweptValues:
     """The settings that vary among some points, and the value of each point as `where` takes it."""
 
-    def __init__(self, points: pd.DataFrame) -> None:
+    def __init__(self, points: pd.DataFrame, chosen: Collection[str] = ()) -> None:
+        """Leave out the settings that Paxoscope has `chosen`."""
         asked = as_asked(with_variants(points))
         # With several folders, the case names the folder.
-        varying = varying_settings(asked, [key for key in KEYS if key != "folder"])
+        varying = varying_settings(asked, [key for key in KEYS if key not in ("folder", *chosen)])
         keys = dict.fromkeys([*swept_settings(asked, varying), *varying])
         self._services = set(points["service"])
         self._count = len(points)

@@ -98,7 +98,7 @@ def _content(results: ResultIndex, state: RunsState, update_triggers: list[Any])
         html.Div(view["selectors"], id="runs-printed"),
         dmc.Text(view["notice"], id="runs-notice", fw=600, size="sm"),
         graph("runs", view["figure"], view["code"], tools=[help_button("the figure", description)]),
-        _toolbar(view["conditions"], view["command"], len(rows)),
+        _toolbar(state, view["conditions"], view["command"], len(rows)),
         html.Div(view["comparison"], id="runs-comparison"),
         html.Div(table.grid(results, state, rows), id="runs-rows"),
         html.Div(view["warnings"], id="runs-warnings"),
@@ -151,6 +151,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
     for_paper.connect(app, partial(_selection, results), _VIEW)
     updates.connect(app, results)
     _connect_folders(app, results)
+    _connect_settings(app, results)
     _connect_figure(app, results)
     _connect_drawer(app, results)
     _connect_export(app, results)
@@ -163,26 +164,42 @@ def _connect_folders(app: Dash, results: ResultIndex) -> None:
         Output("runs-controls", "children"),
         Output("runs-rows", "children"),
         Input("runs-folders", "value"),
+        State(controls.SETTINGS_SWITCH, "value"),
         prevent_initial_call=True,
     )
-    def show_folders(folders: list[str]) -> tuple[Any, Any]:
-        state = RunsState(folders=tuple(folders))
+    def show_folders(folders: list[str], settings: str) -> tuple[Any, Any]:
+        state = RunsState.of({"folders": folders, "settings": settings})
         rows = table.table_rows(results, state.folders)
         return controls.layout(results, state), table.grid(results, state, rows)
 
 
-def _selection(
-    results: ResultIndex,
-    shown: Mapping[str, Any] | None,
-    choices: Mapping[str, Any],
-    folders: list[str],
-) -> Selection:
-    """Return what the reader has selected, given the values of `_VIEW`."""
+def _connect_settings(app: Dash, results: ResultIndex) -> None:
+    """Show or hide the columns of the settings that Paxoscope chose."""
+
+    @app.callback(
+        Output("runs-table", "columnDefs", allow_duplicate=True),
+        inputs={"settings": Input(controls.SETTINGS_SWITCH, "value"), **_VIEW},
+        prevent_initial_call=True,
+    )
+    def show_columns(settings: str, **view: Any) -> list[dict[str, Any]]:
+        view["choices"] = {**view["choices"], "settings": settings}
+        return table.columns(results, _state(**view))
+
+
+def _state(
+    shown: Mapping[str, Any] | None, choices: Mapping[str, Any], folders: list[str]
+) -> RunsState:
+    """Return the reader's choices, given the values of `_VIEW`."""
     if shown is None:  # The table has not loaded yet.
         raise PreventUpdate
     of_table = {"filters": shown["filters"], "ticked": shown["ticked"]}
-    state = RunsState.of({**choices, **of_table, "folders": folders})
-    return Selection.of(results, state, state.ticked or shown["rows"])
+    return RunsState.of({**choices, **of_table, "folders": folders})
+
+
+def _selection(results: ResultIndex, **view: Any) -> Selection:
+    """Return what the reader has selected, given the values of `_VIEW`."""
+    state = _state(**view)
+    return Selection.of(results, state, state.ticked or view["shown"]["rows"])
 
 
 def _connect_figure(app: Dash, results: ResultIndex) -> None:
@@ -286,20 +303,18 @@ def _connect_export(app: Dash, results: ResultIndex) -> None:
 
     @app.callback(
         Output("runs-file", "data"),
-        Input({"export": ALL}, "n_clicks"),
-        State("runs-shown", "data"),
-        State("runs-folders", "value"),
+        inputs={"clicks": Input({"export": ALL}, "n_clicks"), **_VIEW},
         prevent_initial_call=True,
     )
-    def export(clicks: list[int | None], shown: Mapping[str, Any], folders: list[str]) -> Any:
+    def export(clicks: list[int | None], **view: Any) -> Any:
         if not any(clicks) or not isinstance(ctx.triggered_id, dict):
             return no_update
-        kind = str(ctx.triggered_id["export"])
-        wanted = set(shown["ticked"] or shown["rows"])
-        rows = [row for row in table.table_rows(results, folders) if row["id"] in wanted]
+        kind, state = str(ctx.triggered_id["export"]), _state(**view)
+        wanted = set(state.ticked or view["shown"]["rows"])
+        rows = [row for row in table.table_rows(results, state.folders) if row["id"] in wanted]
         if not rows:
             return no_update
-        content = table.as_text(rows, table.columns(results, folders), kind)
+        content = table.as_text(rows, table.columns(results, state), kind)
         return {"content": content, "filename": f"paxoscope-runs.{kind}"}
 
 
@@ -318,16 +333,18 @@ def _folder_choice(results: ResultIndex, state: RunsState) -> Any:
     )
 
 
-def _toolbar(conditions_text: str, command: str, row_count: int) -> Any:
+def _toolbar(state: RunsState, conditions_text: str, command: str, row_count: int) -> Any:
     """Return the line below the figure: the conditions, and the table's count and buttons."""
     explanations = (
         "Click a row to open its run. Tick rows to plot only those, or two to compare them. "
         "Use the column menus to filter.",
         "Numbers are medians, with the range of the repeats or their 95% confidence interval.",
+        '"All settings" adds those that Paxoscope chose for each point, such as windows.',
     )
     button_style: dict[str, Any] = {"variant": "default", "size": "compact-xs"}
     buttons = [
         note(counted_values([row_count], "row"), id="runs-count", fz=13),
+        controls.settings_switch(state),
         dmc.CopyButton(
             "Copy the command",
             id="runs-command",

@@ -4,7 +4,6 @@ The *selected* points are the ticked rows or, if none is ticked, all rows that p
 filters. They must also pass the control "Filter".
 """
 
-import json
 from dataclasses import replace
 from typing import Any, NamedTuple
 
@@ -12,23 +11,19 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.app import components
-from dashboards.app.pages.runs import controls, figure_menu, table
+from dashboards.app.pages.runs import command, controls, figure_menu, table
 from dashboards.app.pages.runs.figure_menu import Selection
 from dashboards.export.captions import with_printed_values
 from dashboards.figures.catalogue import CATALOGUE
 from dashboards.figures.failures import Failure, attempt
 from dashboards.figures.style import theme
 from dashboards.report.page_style import restyle
-from experiments.analysis import KEYS, swept_settings
 from experiments.analysis.warnings.result_checks import PERCENTILE
 from experiments.errors import InputError
 from experiments.schema import cell, is_valid, points_in, varying_settings
 from experiments.storage import ResultsError
 from experiments.suite import PERCENTILE_COLUMNS
-from experiments.text import rerun_command, setting_phrase, tags
-
-_NOT_SETTINGS = ("own_files",)
-"""Columns that can distinguish points, but that a command cannot set."""
+from experiments.text import setting_phrase, tags
 
 _COMPACT_HEIGHT_PIXELS = 350
 """Replaces the default height of a figure, so that a laptop also shows some rows of the table."""
@@ -94,7 +89,7 @@ def parts(chosen: Selection) -> dict[str, Any]:
         "controls": controls.adapted(chosen.results, chosen.state, drawn.name),
         "selectors": list(controls.selectors(chosen, figure)),
         "comparison": _comparison(chosen),
-        "command": _command(chosen),
+        "command": command.commands(chosen),
         "warnings": components.warnings_alert(_warnings(chosen), all_runs),
     }
 
@@ -122,37 +117,13 @@ def _comparison(chosen: Selection) -> Any:
     if len(chosen.state.ticked) != 2 or len(chosen.points) != 2:
         return None
     points = points_in(chosen.points.loc[list(chosen.state.ticked)])
-    all_points = chosen.results.points(chosen.state.folders)
-    differing = varying_settings(chosen.points, table.setting_keys(all_points))
+    origins = chosen.results.origins(chosen.state.folders)
+    differing = varying_settings(chosen.points, [*origins.asked, *origins.loads])
     headings = []
     for point in points:
         labels = [setting_phrase(key, cell(point, key)) for key in differing]
         headings.append(", ".join(text for text in labels if text))
     return components.table(["", *headings, "second vs. first"], table.compare(*points))
-
-
-def _command(chosen: Selection) -> str:
-    """Return the commands that repeat the chosen runs, one line per folder."""
-    names = chosen.points["folder"].unique()
-    return "\n".join(
-        _command_of_folder(chosen, name, f"again/{name}" if len(names) > 1 else "again")
-        for name in names
-    )
-
-
-def _command_of_folder(chosen: Selection, name: str, out: str) -> str:
-    """Return the command that runs a folder's suite, limited to the chosen settings."""
-    all_points = chosen.results.points([name])  # Their cases are not labelled with folders.
-    points = all_points[all_points.index.isin(chosen.points.index)]
-    command = ["run", str(chosen.folders[name] / "suite.toml"), "--out", out]
-    for key in swept_settings(all_points, KEYS):
-        values = points[key].unique().tolist()
-        is_filtered = len(values) < all_points[key].nunique()
-        if is_filtered and key not in _NOT_SETTINGS:
-            value = values[0] if len(values) == 1 else values
-            text = value if isinstance(value, str) else json.dumps(value)
-            command += ["--set", f"{key}={text}"]
-    return rerun_command(chosen.results.runs([name]), command)
 
 
 def _warnings(chosen: Selection) -> pd.DataFrame:

@@ -11,6 +11,7 @@ A row is a dict, and `columns` says which of its fields are shown.
 
 import math
 from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import Any
 
 import dash_ag_grid as dag
@@ -23,9 +24,8 @@ from dashboards.app.pages.runs_state import PROTOCOL, SETTINGS, RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_watcher import WatchedSweep
 from dashboards.export.tables import intervals, to_latex
-from experiments.analysis import ENDS, KEYS, Cell, swept_settings
+from experiments.analysis import ENDS, Cell
 from experiments.analysis.estimates import ratio
-from experiments.analysis.variation import changed_between_folders
 from experiments.metrics.health import failure_reason
 from experiments.schema import (
     MEASURES,
@@ -35,6 +35,7 @@ from experiments.schema import (
     RunOrPoint,
     as_run,
     cell,
+    has_rates,
     in_tables,
     is_valid,
     points_in,
@@ -61,6 +62,10 @@ _PAGE_SIZES = (20, 50, 100)
 
 _CELL_PADDING_PIXELS = 24
 _DIGIT_PIXELS = 7
+_HEADING_MARGIN_PIXELS = 46
+_LETTER_PIXELS = 8
+
+_RATE = "arrival_rate_rps"
 
 
 def grid(results: ResultIndex, state: RunsState, rows: Sequence[Mapping[str, Any]]) -> Any:
@@ -68,7 +73,7 @@ def grid(results: ResultIndex, state: RunsState, rows: Sequence[Mapping[str, Any
     return dag.AgGrid(
         id="runs-table",
         rowData=rows,
-        columnDefs=columns(results, state.folders),
+        columnDefs=columns(results, state),
         columnSize="responsiveSizeToFit",
         defaultColDef={
             "filter": True,
@@ -105,10 +110,11 @@ def table_rows(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, A
     points = results.points(folders)
     if runs.empty:
         return []
-    keys = setting_keys(runs)
+    origins = results.origins(folders)
+    keys = [*origins.asked, *origins.loads, *origins.chosen]
     valid = is_valid(runs)
     notes = _notes(results.warnings(folders), len(points))
-    points = points.sort_values(keys)
+    points = points.sort_values(keys, key=partial(_peaks_last, are_searched=has_rates(points)))
     rows = [
         {
             **_setting_fields(point, keys),
@@ -125,6 +131,11 @@ def table_rows(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, A
         name = f"{cell(run, 'folder')}/{run['run_id']}"
         rows.append({**_setting_fields(run, keys), "id": name, "note": failure_reason(run)})
     return rows
+
+
+def _peaks_last(column: "pd.Series[Any]", *, are_searched: bool) -> "pd.Series[Any]":
+    """Return a column's sort key. Beside request rates, a closed loop is the highest load."""
+    return column.replace(0, math.inf) if are_searched and column.name == _RATE else column
 
 
 def _notes(warnings: pd.DataFrame, point_count: int) -> Mapping[Any, str]:
@@ -171,9 +182,13 @@ def running_row(folder: str, sweep: WatchedSweep) -> dict[str, Any]:
     }
 
 
-def columns(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, Any]]:
-    """Return the columns: the settings that distinguish rows, the measures, and notes."""
-    runs = results.runs(folders)
+def columns(results: ResultIndex, state: RunsState) -> list[dict[str, Any]]:
+    """Return the columns: the settings that distinguish rows, the measures, and notes.
+
+    The settings that Paxoscope chose come after the results, and are hidden unless the reader has
+    switched them on or filters by them.
+    """
+    runs = results.runs(state.folders)
     if runs.empty:
         return []
     measures = [
@@ -182,7 +197,9 @@ def columns(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, Any]
             "headerName": measure.heading,
             "headerTooltip": f"{measure.label}: {measure.meaning}",
             "filter": "agNumberColumnFilter",
-            "minWidth": _measure_width_pixels(runs.get(measure.column)),
+            "minWidth": max(
+                _measure_width_pixels(runs.get(measure.column)), _heading_pixels(measure.heading)
+            ),
             "headerClass": "measure",
             "cellClass": "measure",  # It shows the interval in a second line.
             # `measured` is a function of the dashboard's JavaScript, which formats a cell.
@@ -194,19 +211,24 @@ def columns(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, Any]
             runs, PERCENTILE_COLUMNS[results.sweep(runs["folder"].iloc[0]).percentile]
         )
     ]
+    origins = results.origins(state.folders)
+    chosen = [
+        _setting_column(key) | {"hide": not (state.settings or key in state.filter_model)}
+        for key in origins.chosen
+    ]
+    closed_loop = "peak" if has_rates(runs) else "closed loop"
     return [
-        *map(_setting_column, setting_keys(runs)),
+        *(_setting_column(key, closed_loop) for key in (*origins.asked, *origins.loads)),
         *measures,
         {"field": "limited_by", "headerName": "Bottleneck", "minWidth": 195},
-        {"field": "repeats", "filter": "agNumberColumnFilter"},
+        *chosen,
+        {
+            "field": "repeats",
+            "filter": "agNumberColumnFilter",
+            "minWidth": _heading_pixels("Repeats"),
+        },
         {"field": "note", "tooltipField": "note", "minWidth": 140, "width": 330},
     ]
-
-
-def setting_keys(runs: pd.DataFrame) -> list[str]:
-    """Return the settings that get a column."""
-    distinguishing = [*swept_settings(runs, KEYS), *changed_between_folders(runs)]
-    return list(dict.fromkeys([PROTOCOL, "clients", *distinguishing]))
 
 
 def _setting_fields(row: RunOrPoint, keys: Sequence[str]) -> dict[str, Any]:
@@ -244,15 +266,26 @@ def _measure_width_pixels(values: "pd.Series[float] | None") -> int:
     return max(120, _CELL_PADDING_PIXELS + _DIGIT_PIXELS * len(f"({text}-{text})"))
 
 
-def _setting_column(key: str) -> dict[str, Any]:
-    """Return the column of a setting. Those in `SETTINGS` are formatted and filtered as numbers."""
+def _heading_pixels(heading: str) -> int:
+    """Return a column width that fits the longest word of a heading, beside the filter's icon."""
+    return max(100, _HEADING_MARGIN_PIXELS + _LETTER_PIXELS * max(map(len, heading.split())))
+
+
+def _setting_column(key: str, closed_loop: str = "") -> dict[str, Any]:
+    """Return the column of a setting. Those in `SETTINGS` are formatted and filtered as numbers.
+
+    `closed_loop` is shown in place of an offered load of 0.
+    """
     if key not in SETTINGS:
-        return {"field": key, "tooltipField": key, "minWidth": 150}
+        width = max(120 if key == PROTOCOL else 150, _heading_pixels(key))
+        return {"field": key, "tooltipField": key, "minWidth": width}
+    text = f", params.value === 0 ? {closed_loop!r} : ''" if key == _RATE else ""
     return {
         "field": key,
         "headerName": SETTINGS[key].title,
+        "minWidth": _heading_pixels(SETTINGS[key].title),
         "filter": "agNumberColumnFilter",
-        "valueFormatter": {"function": "measured(params.value)"},
+        "valueFormatter": {"function": f"measured(params.value{text})"},
     }
 
 
@@ -277,7 +310,8 @@ def as_text(
     `rows` are from `table_rows`, and `shown` is the result of `columns`.
     """
     frame = pd.DataFrame(list(rows))
-    titles = {column["field"]: column.get("headerName") or column["field"] for column in shown}
+    visible = (column for column in shown if not column.get("hide"))
+    titles = {column["field"]: column.get("headerName") or column["field"] for column in visible}
     measures = [key for key in titles if key in _SHOWN_MEASURES]
     numbers = frame.reindex(columns=_number_fields(measures)).astype(float)  # None becomes nan.
     estimates = {measure: intervals(numbers, measure) for measure in measures}

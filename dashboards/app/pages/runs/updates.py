@@ -107,8 +107,8 @@ def changed_parts(
         return outputs
     outputs["chosen_stamps"] = [stamps.get(name) for name in folders]
     outputs["rows"] = table.table_rows(results, folders)
-    outputs["columns"] = table.columns(results, folders)
     state = RunsState.of({**choices, "folders": list(folders)})
+    outputs["columns"] = table.columns(results, state)
     # The custom figure may have been shown only because there were too few runs for any other.
     if state.figure == CUSTOM:
         state = replace(state, figure="")

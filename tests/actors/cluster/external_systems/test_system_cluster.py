@@ -64,6 +64,7 @@ def test_a_host_that_does_not_start_shows_the_end_of_its_log(live: RayBackend) -
 
 
 FORGETFUL = """
+repeats = 1
 [base]
 protocol = "tests.support.memory_store:SYSTEM"
 replicas = 2

@@ -30,8 +30,8 @@ def edited(origin: Origin, root: Path, **entries: Entry) -> Review:
 
 
 def load_of(result: Review) -> dict[str, Any]:
-    suite = result.suite
-    assert suite is not None, result.errors
+    assert result.suite is not None, result.errors
+    suite = result.suite.as_asked()
     given = {"load": suite.load, "peak": suite.peak}
     given |= {key: suite.values_of(key) for key in ("clients", RATE)}
     return {key: value for key, value in given.items() if value}
@@ -61,7 +61,7 @@ def test_every_kind_of_load_survives_the_form(
     origin = origin_of(settings, **top_level)
     assert origin.entries[loads.LOAD] == choice
     result = edited(origin, tmp_path, name="mine")
-    assert result.suite == origin.suite
+    assert result.suite.as_asked() == origin.suite
 
 
 @pytest.mark.parametrize(
@@ -108,7 +108,7 @@ def test_automatic_load_and_clients_replace_each_other_also_in_cases(tmp_path: P
     origin = origin_of({}, cases=CLIENTS_IN_CASES)
     by_set = origin_of({}, load="auto", cases=origin.suite.without("clients").cases)
     chosen = edited(origin, tmp_path, name="mine", load="auto")
-    assert chosen.suite == origin.with_changes({"load": "auto"}).suite == by_set.suite
+    assert chosen.suite.as_asked() == origin.with_changes({"load": "auto"}).suite == by_set.suite
     assert "clients in the cases" in " ".join(explanations.notes(origin, chosen))
     assert load_of(edited(by_set.with_changes({"clients": "5"}), tmp_path)) == {"clients": [5]}
     with pytest.raises(InputError, match="clients"):

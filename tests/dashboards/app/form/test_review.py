@@ -29,7 +29,7 @@ def test_the_downloaded_suite_has_the_runs_that_the_form_counts(tmp_path: Path) 
     suite, _ = ready_to_start(result)
     assert suite.axes["request_bytes"] == [1000, 2000]
     (tmp_path / "file.toml").write_text(suite.to_toml())
-    assert load_suite(str(tmp_path / "file.toml")) == suite
+    assert load_suite(str(tmp_path / "file.toml")) == suite.as_asked()
     assert size.count_runs(suite) == len(expand(suite))
     assert explanations.reading(result, "request_bytes").values == ["1,000 bytes", "2,000 bytes"]
     assert "10 Mbit/s" in explanations.reading(result, "egress_mbit_s").remark, "of the profile"
@@ -40,7 +40,7 @@ def test_the_downloaded_suite_has_the_runs_that_the_form_counts(tmp_path: Path) 
 def test_an_unchanged_form_equals_its_built_in_suite(name: str, tmp_path: Path) -> None:
     result = edited(origins.built_in(name), tmp_path)
     assert result.errors == {}
-    assert result.suite == load_suite(name)
+    assert result.suite.as_asked() == load_suite(name)
     assert list(result.suite.axes) == list(load_suite(name).axes)
     assert result.suite.point_count == len(result.points)
 

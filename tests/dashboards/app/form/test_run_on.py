@@ -42,4 +42,7 @@ def test_a_job_needs_a_cluster_and_has_no_runs_on_this_machine(tmp_path: Path) -
 
 @pytest.mark.parametrize("name", ["real_hosts", "throughput"])
 def test_a_suite_for_ray_is_the_same_suite_on_the_cluster(tmp_path: Path, name: str) -> None:
-    assert _opened(f"suite={name}&backend=cluster", tmp_path).suite == origins.built_in(name).suite
+    assert (
+        _opened(f"suite={name}&backend=cluster", tmp_path).suite.as_asked()
+        == origins.built_in(name).suite
+    )

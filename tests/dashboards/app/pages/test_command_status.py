@@ -8,9 +8,8 @@ import pytest
 from msgspec.structs import replace
 from playwright.sync_api import Browser, expect
 
-from dashboards.app import activity_bar, server, server_pipe, sweep_watcher, tasks
+from dashboards.app import activity_bar, result_views, server, server_pipe, sweep_watcher, tasks
 from dashboards.app.pages import current_run
-from dashboards.app.pages.result_choices import Choices
 from dashboards.app.result_index import ResultIndex
 from experiments.storage import progress_file
 from experiments.storage.notes import update_notes
@@ -69,7 +68,7 @@ def test_a_sweep_without_runs_has_its_title_and_its_state(results: ResultIndex) 
     stopped = page_text(results, "folder=mine")
     assert all(SUITE.description in text for text in (running, stopped))
     assert ("Resume" in running, "Resume" in stopped) == (False, True)
-    assert Choices.of_link(results, "").folder == "older"
+    assert result_views.view_of(results, "").folder == "older"
 
 
 def test_no_folder_outside_the_root_awaits_runs(tmp_path: Path) -> None:
@@ -101,11 +100,11 @@ def test_a_running_rerun_is_compared_only_on_request(results: ResultIndex) -> No
     begin(results.root / "mine")
     write_results(results.root / "mine", SMALL, SUITE)
     update_notes(results.root / "mine", parent="old")
-    assert not Choices.of_link(results, "folder=mine").baseline
+    assert not result_views.view_of(results, "folder=mine").baseline
     (request,) = links(server.PAGES["/"].layout(results, "folder=mine"))["Compare now"]
-    assert Choices.of_link(results, request.removeprefix("/")).baseline == "old"
+    assert result_views.view_of(results, request.removeprefix("/")).baseline == "old"
     finish(results.root / "mine")
-    assert Choices.of_link(results, "folder=mine").baseline == "old"
+    assert result_views.view_of(results, "folder=mine").baseline == "old"
 
 
 @pytest.mark.system
@@ -119,7 +118,7 @@ def test_the_link_of_a_reproduction_shows_its_running_suite(results: ResultIndex
     }
     for running, name in shown.items():
         progress_file.write(folder, replace(PROGRESS, sweep_folder=running))
-        assert Choices.of_link(results, "folder=rep").folder == f"rep/{name}"
+        assert result_views.view_of(results, "folder=rep").folder == f"rep/{name}"
     page = server.PAGES["/"].layout(results, "folder=rep")
     assert links(page)["Verdicts"] == ["/paper?folder=rep"]
 

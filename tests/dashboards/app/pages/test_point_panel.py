@@ -7,10 +7,10 @@ import pytest
 from playwright.sync_api import Browser, expect
 
 from dashboards.app.pages import point_panel
-from dashboards.app.pages.result_choices import Choices
 from dashboards.app.pages.run import run_link
 from dashboards.app.result_index import ResultIndex
 from dashboards.figures.selection.choices import CARDS
+from dashboards.report.sweep_view import SweepView
 from experiments.analysis.warnings.result_checks import group_by_rule
 from experiments.suite import Suite
 from tests.dashboards.app.browsing import Site, click_a_point, open_site
@@ -84,17 +84,19 @@ def test_the_panel_has_only_its_points_runs_warnings_and_figures(
     index = ResultIndex(root)
     sweep = index.sweep("before")
     run = sweep.runs.query("protocol == 'spaxos' and clients == 10").iloc[0]
-    panel = point_panel.layout(index, Choices("before", point=run["point"]))
+    panel = point_panel.layout(index, SweepView("before", point=run["point"]))
     assert [run_link("before", run["run_id"])] in links(panel).values()
     warnings = group_by_rule(sweep.shown(sweep.warnings.query("run_id == @run.run_id")))
     assert warnings
     assert all(each.message in texts(panel) for each in warnings)
     assert [each.layout.meta["run_ids"] for each in graphs(panel).values()] == [[run["run_id"]]] * 3
     assert traces(drawn_by_code(panel, monkeypatch)) == traces(graphs(panel))
-    assert texts(point_panel.layout(index, Choices("before", point=run["run_id"]))) == texts(panel)
+    assert texts(point_panel.layout(index, SweepView("before", point=run["run_id"]))) == texts(
+        panel
+    )
 
 
 @pytest.mark.system
 def test_a_link_to_an_unknown_point_leaves_the_panel_closed(root: Path) -> None:
-    drawer, _ = point_panel.layout(ResultIndex(root), Choices("before", point="gone"))
+    drawer, _ = point_panel.layout(ResultIndex(root), SweepView("before", point="gone"))
     assert not drawer.opened

@@ -6,16 +6,17 @@ import pandas as pd
 import pytest
 from playwright.sync_api import Browser, expect
 
-from dashboards.app.pages import point_panel, result_cards, results
-from dashboards.app.pages.result_choices import Choices
+from dashboards.app.pages import point_panel, results
 from dashboards.app.result_index import ResultIndex
 from dashboards.figures.selection.choices import CARDS
 from dashboards.report.suite_report import render_folder
+from dashboards.report.sweep_view import SweepView
 from tests import released
 from tests.dashboards.app.browsing import VIEWPORT, Site
 from tests.support.figure_faults import figure_faults
 from tests.support.page_content import graphs, texts, values
 from tests.support.polling import wait_until
+from tests.support.views import cards_at
 
 
 def test_the_figure_its_export_and_the_link_follow_a_switch(site: Site) -> None:
@@ -96,8 +97,8 @@ def test_the_first_figure_plots_the_compared_cost(root: Path, measure: str) -> N
 def test_older_results_leave_the_breakdown_out() -> None:
     index = ResultIndex(Path(released.__file__).parent)
     folder = "results-format-2"
-    choices = Choices(folder, point=index.sweep(folder).points.index[0])
-    page = [*result_cards.below_table(index, choices), *point_panel.layout(index, choices)]
+    view = SweepView(folder, point=index.sweep(folder).points.index[0])
+    page = [*cards_at(index, view.query), *point_panel.layout(index, view)]
     assert {"usage-of-hosts", "point-usage-of-hosts"} <= graphs(page).keys()
     assert "breakdown" not in texts(page)
     assert "cannot be drawn" not in texts(page)

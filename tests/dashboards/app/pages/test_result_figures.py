@@ -5,13 +5,13 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Browser, expect
 
-from dashboards.app.pages import result_cards, results
-from dashboards.app.pages.result_choices import Choices
+from dashboards.app.pages import results
 from dashboards.app.result_index import ResultIndex
 from tests.dashboards.app.browsing import open_site
 from tests.support.page_content import graphs
 from tests.support.results.folders import write_results
 from tests.support.results.two_settings import automatic
+from tests.support.views import cards_at
 
 
 @pytest.fixture(scope="module")
@@ -30,7 +30,7 @@ def test_a_link_selects_its_cell_or_else_the_highest_gain(
     mapped: Path, query: str, hosts: int, size: int
 ) -> None:
     index, query = ResultIndex(mapped), f"folder=grid&{query}"
-    card = graphs(result_cards.below_table(index, Choices.parse(query)))["usage-of-hosts"]
+    card = graphs(cards_at(index, query))["usage-of-hosts"]
     shown = index.runs(["grid"]).set_index("run_id").loc[card.layout.meta["run_ids"]]
     assert shown[["replicas", "request_bytes"]].to_numpy().tolist() == 2 * [[hosts, size]]
     (frame,) = graphs(results.layout(index, query))["price-map"].layout.shapes

@@ -2,6 +2,7 @@
 
 import json
 import shutil
+from dataclasses import replace
 from itertools import permutations
 from pathlib import Path
 from typing import Any
@@ -9,18 +10,18 @@ from typing import Any
 import pytest
 from playwright.sync_api import Browser, expect
 
-from dashboards.app import server
-from dashboards.app.pages import point_panel, result_sweeps, results
-from dashboards.app.pages.result_cards import below_table
-from dashboards.app.pages.result_choices import Choices
+from dashboards.app import result_views, server
+from dashboards.app.pages import point_panel, results
 from dashboards.app.pages.result_screen import Screen
-from dashboards.app.pages.runs import controls, selection_view, table
+from dashboards.app.pages.runs import controls, table
 from dashboards.app.pages.runs import page as runs_page
+from dashboards.app.pages.runs.command import commands
 from dashboards.app.pages.runs.figure_menu import Selection
 from dashboards.app.pages.runs_state import RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.export.tables import latex_with_notes
 from dashboards.report import suite_report
+from dashboards.report.sweep_view import SweepView
 from experiments.cli import compare
 from experiments.storage import store, trash
 from experiments.storage.notes import update_notes
@@ -31,6 +32,7 @@ from tests.support.page_content import drawn_by_code, graphs, links, texts, trac
 from tests.support.results.folders import write_results
 from tests.support.results.result_set import at_peak
 from tests.support.sweeps import below_peak, sweep_of, without_noise
+from tests.support.views import cards_at, shown_at
 
 pytestmark = pytest.mark.system
 
@@ -54,9 +56,11 @@ def index(tmp_path: Path) -> ResultIndex:
 def test_the_parent_is_the_baseline_unless_the_link_has_another(index: ResultIndex) -> None:
     expected = {"": "old", "&baseline=": "", "&baseline=x": "x", "&baseline=new": ""}
     for query, baseline in expected.items():
-        assert Choices.of_link(index, f"folder=new{query}").baseline == baseline
+        assert result_views.view_of(index, f"folder=new{query}").baseline == baseline
     shutil.rmtree(index.root / "old")
-    assert not Choices.of_link(index, "folder=new").baseline
+    assert not result_views.view_of(index, "folder=new").baseline
+    assert "Deleted" in texts(results.layout(index, "folder=new"))
+    assert "Deleted" not in texts(results.layout(index, "folder=new&baseline="))
     assert "old is gone" in texts(results.layout(index, "folder=new&baseline=old"))
 
 
@@ -66,7 +70,8 @@ def test_a_parent_without_matching_points_is_not_preselected(index: ResultIndex)
     )
     update_notes(index.root / "peak", parent="old")
     assert index.parent("peak") == "old"
-    assert not Choices.of_link(index, "folder=peak").baseline
+    assert not result_views.view_of(index, "folder=peak").baseline
+    assert "No points match" in texts(results.layout(index, "folder=peak"))
 
 
 def test_a_later_sweep_with_a_deleted_parents_name_is_not_the_baseline(index: ResultIndex) -> None:
@@ -74,10 +79,10 @@ def test_a_later_sweep_with_a_deleted_parents_name_is_not_the_baseline(index: Re
     parent = trash.delete(index.root, "old")
     write_results(index.root / "old", runs.assign(started_at="2099-01-01T00:00:00+00:00"))
     assert index.pair("new", "old").is_comparable
-    assert not Choices.of_link(index, "folder=new").baseline
+    assert not result_views.view_of(index, "folder=new").baseline
     trash.delete(index.root, "old")
     trash.restore(index.root, parent.id)
-    assert Choices.of_link(index, "folder=new").baseline == "old"
+    assert result_views.view_of(index, "folder=new").baseline == "old"
 
 
 def test_the_runs_page_selects_a_rerun_before_its_parent(index: ResultIndex) -> None:
@@ -98,7 +103,7 @@ def test_a_fix_reruns_the_sweep_that_needs_it(index: ResultIndex) -> None:
     write_results(index.root / "light", runs)
     index.background.accepts_suites = True
     for name, baseline in permutations(["light", "new"]):
-        screen = Screen(index, Choices(name, baseline=baseline))
+        screen = Screen(index, shown_at(index, SweepView(name, baseline).query))
         assert "folder=light" in screen._address_of({"peak": True})
 
 
@@ -108,7 +113,7 @@ def test_equal_load_reruns_the_sweep_whose_clients_queue(index: ResultIndex) -> 
     write_results(index.root / "light", below_peak(runs, "clients > 0"))
     index.background.accepts_suites = True
     for name, baseline in permutations(["light", "queueing"]):
-        screen = Screen(index, Choices(name, baseline=baseline))
+        screen = Screen(index, shown_at(index, SweepView(name, baseline).query))
         assert "folder=queueing" in screen._address_of({"load": "auto"})
 
 
@@ -116,10 +121,10 @@ def test_the_runs_page_names_the_change_and_covers_both_folders(index: ResultInd
     state = RunsState(folders=("old", "new"))
     page = runs_page.layout(index, state.to_query())
     assert "4 ms" in graphs(page)["runs"].to_json()
-    assert "network_delay_ms" in [each["field"] for each in table.columns(index, state.folders)]
+    assert "network_delay_ms" in [each["field"] for each in table.columns(index, state)]
     assert links(page)["Report"] == ["/report/new?baseline=old"]
     chosen = Selection.of(index, state, index.points(state.folders).index)
-    suites = [Path(line.split()[2]) for line in selection_view._command(chosen).splitlines()]
+    suites = [Path(line.split()[2]) for line in commands(chosen).splitlines()]
     assert [suite.parent.name for suite in suites] == ["old", "new"]
 
 
@@ -132,7 +137,7 @@ def test_titles_name_the_sweeps_and_follow_an_edit(index: ResultIndex) -> None:
     update_notes(index.root / "old", title="Before the patch")
     assert "Before the patch" in latex()
     assert " old " not in latex()
-    assert "Before the patch" in texts(result_sweeps.baseline_bar(index.pair("new", "old")))
+    assert "Before the patch" in texts(results.layout(index, "folder=new"))
     report = suite_report.render_pair(index.pair("new", "old"))
     assert '"name">Before the patch<' in report
     assert ">old<" not in report
@@ -161,18 +166,18 @@ def test_compare_agrees_with_the_page_about_a_reused_folder(
 def test_copies_with_equal_run_ids_have_all_figures_code_panels_and_exports(
     root: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    index, choices = ResultIndex(root), Choices("after", baseline="before")
-    page = [results.layout(index, "folder=after&baseline=before"), *below_table(index, choices)]
+    index, view = ResultIndex(root), SweepView("after", baseline="before")
+    page = [results.layout(index, "folder=after&baseline=before"), *cards_at(index, view.query)]
     assert {"throughput", "latency-breakdown", "usage-of-hosts"} <= graphs(page).keys()
     assert traces(drawn_by_code(page, monkeypatch)) == traces(graphs(page))
     for run in index.sweep("after", "before").runs.iloc[[0, -1]].itertuples():
         for point in (run.run_id, run.point):
-            title, _ = point_panel.content(index, choices._replace(point=point))
+            title, _ = point_panel.content(index, replace(view, point=point))
             assert title.endswith(run.folder)
     client = server.create(index).server.test_client()
     for item in ("Table (CSV)", "Table (LaTeX)"):
         text = client.get(*links(page)[item]).text
-        assert all(name in text for name in choices.folders)
+        assert all(name in text for name in view.folders)
 
 
 def test_compare_with_lists_the_most_similar_sweep_first_and_unmatched_ones_last(

@@ -9,8 +9,6 @@ import pytest
 from playwright.sync_api import Browser, expect
 
 from dashboards.app.pages import results
-from dashboards.app.pages.result_cards import below_table
-from dashboards.app.pages.result_choices import Choices
 from dashboards.app.result_index import ResultIndex
 from experiments.analysis.warnings.rules import RULES
 from experiments.storage.store import RUNS_FILE
@@ -20,6 +18,7 @@ from tests.support.page_content import drawn_by_code, graphs, links, texts, trac
 from tests.support.results.folders import write_results
 from tests.support.results.result_set import at_peak, legend_of, results_with_faults, runs_of
 from tests.support.sweeps import speedup_by_hosts, sweep_of
+from tests.support.views import cards_at
 
 
 def test_the_table_the_figure_its_code_and_the_link_follow_the_percentile(site: Site) -> None:
@@ -74,7 +73,7 @@ def test_the_code_of_each_figure_draws_the_same_markers(
     index = ResultIndex(root)
     page = [
         results.layout(index, "folder=before&percentile=p95"),
-        *below_table(index, Choices("before")),
+        *cards_at(index, "folder=before"),
     ]
     assert "p95" in legend_of(graphs(page)["latency"])
     assert traces(drawn_by_code(page, monkeypatch)) == traces(graphs(page))
@@ -133,7 +132,7 @@ def test_a_damaged_table_removes_only_its_own_figures(root: Path, tmp_path: Path
         table.write_bytes(b"half a fi")
     index = ResultIndex(tmp_path)
     assert list(graphs(results.layout(index, ""))) == ["throughput", "latency"]
-    assert "cannot be read" in texts(below_table(index, Choices("one")))
+    assert "cannot be read" in texts(cards_at(index, "folder=one"))
 
 
 def test_the_warning_rules_covered_by_advice_exist() -> None:

@@ -13,6 +13,7 @@ from dashboards.app.pages.runs import page as runs_page
 from dashboards.app.pages.runs.table import table_rows
 from dashboards.app.result_index import ResultIndex
 from experiments.storage import store
+from experiments.suite import Suite
 from experiments.suite.run_config import DECLARED, RunConfig
 from tests.support.page_content import drawn_by_code, graphs, links, texts, traces
 from tests.support.results.folders import write_results
@@ -46,7 +47,7 @@ def test_an_unknown_run_is_reported(root: Path) -> None:
 
 @pytest.mark.long
 def test_a_run_of_an_unknown_backend_shows_its_name(tmp_path: Path) -> None:
-    assert "repeat 1, of-tomorrow, of one" in texts(
+    assert "of-tomorrow, of one" in texts(
         page_of(tmp_path, runs_of(clients=(16,)).assign(backend="of-tomorrow"))
     )
 
@@ -71,10 +72,14 @@ def test_a_run_has_its_figures_and_the_code_that_draws_them(
 
 
 @pytest.mark.long
-def test_changed_settings_come_first_with_their_meaning(tmp_path: Path) -> None:
-    text = texts(page_of(tmp_path, runs_of(clients=(16,)).assign(window=7)))
+def test_asked_settings_come_first_with_their_meaning_and_chosen_ones_next(tmp_path: Path) -> None:
+    runs = runs_of(clients=(16,)).assign(window=7, dissemination_window=9)
+    runs = runs.assign(planned="dissemination_window")
+    write_results(tmp_path / "one", runs, Suite(name="synthetic", base={"window": 7}))
+    text = texts(page(tmp_path, "one", runs["run_id"].iloc[0]))
     assert re.search(r"window \| 7 \| 2 \| [^|]*instances", text)
-    assert text.index("window | 7") < text.index("default settings") < text.index("accept_to")
+    order = "window | 7", "chosen by", "dissemination_window | 9", "default settings", "accept_to"
+    assert sorted(order, key=text.index) == list(order)
 
 
 @pytest.mark.system

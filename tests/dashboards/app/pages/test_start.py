@@ -56,6 +56,12 @@ def test_the_form_shows_only_the_chosen_load_and_explains_its_choices(site: Site
         expect(page.get_by_role("option").first).to_contain_text(key)
 
 
+def test_the_form_computes_the_capacity_of_each_modelled_point(site: Site) -> None:
+    rows = site.open("/start", suite="more_hosts").locator("#form-capacities tr")
+    expect(rows).to_have_count(6)
+    expect(rows.first).to_contain_text(re.compile(r"JPaxos, 3 hosts.*uplink.*6\d\d requests/s"))
+
+
 def test_the_form_describes_the_hardware_and_takes_a_p99_limit(site: Site) -> None:
     page = site.open("/start", profile="srds12")
     expect(page.get_by_label("CPU per message")).to_have_attribute("placeholder", "5 µs")

@@ -5,7 +5,9 @@ import plotly.graph_objects as go
 import pytest
 
 from dashboards.figures.style import theme
+from dashboards.figures.time_series.events import events_in_window
 from dashboards.figures.time_series.run import run_over_time
+from experiments.schema import as_run
 from tests.support.results.result_set import FaultResults, counters_of, results_with_faults
 
 pytestmark = pytest.mark.system
@@ -52,14 +54,24 @@ def test_cpu_without_a_model_is_marked_and_the_next_panel_names_hosts() -> None:
 def test_warm_up_cool_down_and_the_duration_of_faults_are_shaded() -> None:
     """The warm-up lasts 2 s, the window 9 s."""
     assert shaded_periods(drawn(results_with_faults(CUT))) == [
-        (0.0, 2.0),
-        (11.0, pytest.approx(11.0)),
-        (4.0, 7.0),
+        (-2.0, 0.0),
+        (9.0, pytest.approx(9.0)),
+        (2.0, 5.0),
     ]
 
 
 def test_a_crash_without_recovery_is_shaded_until_the_window_ends() -> None:
-    assert shaded_periods(drawn(results_with_faults(KILLED)))[-1] == (4.0, 11.0)
+    assert shaded_periods(drawn(results_with_faults(KILLED)))[-1] == (2.0, 9.0)
+
+
+def test_events_and_lines_have_the_times_of_the_events_table() -> None:
+    found = results_with_faults(KILLED)
+    figure = drawn(found)
+    marks = next(trace for trace in figure.data if trace.mode == "markers")
+    in_table = events_in_window(as_run(found.runs.iloc[0]), found.events)
+    assert list(marks.x) == pytest.approx([event.time_s for event in in_table])
+    throughput = lines(figure)["throughput"]
+    assert throughput.x[list(throughput.y).index(0)] == pytest.approx(marks.x[0], abs=0.2)
 
 
 def test_a_fault_without_duration_is_a_line() -> None:
@@ -73,7 +85,7 @@ def test_events_have_labels_and_hover_labels() -> None:
     figure = drawn(results_with_faults(KILLED))
     assert "host 0 (leader) killed" in [note.text for note in figure.layout.annotations]
     marks = next(trace for trace in figure.data if trace.mode == "markers")
-    assert marks.x == pytest.approx((4.0, 4.6))
+    assert marks.x == pytest.approx((2.0, 2.6))
     assert "replica 1 leads view 1" in marks.hovertext[1]
 
 
@@ -95,8 +107,8 @@ def test_the_cpu_time_of_a_late_sample_is_spread_over_its_bins() -> None:
     late.loc[(late["host"] == 0) & (late["bin"] == 24), "cpu_s"] = 0.1
     line = lines(drawn(found, counters=late))["host 0 (leader)"]
     busy = {round(x, 2): y for x, y in zip(line.x, line.y, strict=True)}
-    assert [busy[middle_s] for middle_s in (2.25, 2.35, 2.45, 2.55)] == pytest.approx([0.5] * 4)
-    assert busy[1.95] == 0.0  # The measurement starts at 2 s.
+    assert [busy[middle_s] for middle_s in (0.25, 0.35, 0.45, 0.55)] == pytest.approx([0.5] * 4)
+    assert busy[-0.05] == 0.0  # The warm-up has no samples.
 
 
 def test_modelled_cpu_time_replaces_measured_cpu_time() -> None:

@@ -51,9 +51,9 @@ def test_an_inconclusive_gain_stays_in_the_range() -> None:
     assert "1,200 vs. 1,000" in line_of(runs)
 
 
-def test_a_bound_keeps_its_mark() -> None:
+def test_a_bound_is_stated_as_one() -> None:
     runs = below_peak(automatic(), f"{TOP} and peak_role == 'at' and protocol == 'spaxos'")
-    assert re.search(r"≥\s4\.0", line_of(runs))
+    assert "at least 4.0" in line_of(runs)
 
 
 def test_equal_ends_name_no_cell() -> None:

@@ -127,7 +127,7 @@ def test_the_answer_keeps_the_price_of_an_inconclusive_end() -> None:
     runs = auto(replicas=[3, 5])
     runs["median_error_share"] = runs["replicas"].map({3: 0.2, 5: 0.0})
     assert answer(runs).count("1.5") == 2
-    assert answer(runs).count("?") == 1
+    assert answer(runs).count("inconclusive") == 1
 
 
 def test_equal_client_counts_are_not_a_price() -> None:

@@ -88,7 +88,8 @@ def test_the_crossing_has_the_p99_of_the_limit(curves: list[Curve]) -> None:
             if reading.crossing:
                 rate_rps, low_rps, high_rps = Estimate.of(reading.crossing, THROUGHPUT).interval
                 assert reading.met_rps <= rate_rps == reading.crossing_rps
-                assert low_rps < rate_rps <= high_rps
+                assert curve.sustained[0]["arrival_rate_rps"] <= low_rps <= rate_rps <= high_rps
+                assert low_rps < high_rps
                 assert THROUGHPUT in reading.crossing[INTERPOLATED_MEASURES]
                 # The rate has three digits.
                 p99s_ms = [curve.at(rate_rps + step)[P99] for step in (-0.5, 0, 0.5)]

@@ -47,7 +47,7 @@ def test_the_price_has_the_mark_in_every_output(*, is_marked: bool) -> None:
     _, spaxos = as_frame(table).to_dict("records")
     assert (WARNED in spaxos["latency_vs_protocol_marks"]) == is_marked
     assert WARNED not in spaxos["throughput_vs_protocol_marks"] + spaxos["latency_ms_p50_marks"]
-    assert headline_of(sweep, table).answer.count(WARNED) == is_marked
+    assert headline_of(sweep, table).answer.count("about 1.5") == is_marked
     notes = [note for note in text_table_of(sweep, table, 10).footnotes if note.mark == WARNED]
     assert ["48%" in note.caveats[0].detail for note in notes] == [True] * is_marked
 

@@ -102,7 +102,7 @@ def test_a_single_curve_is_answered_by_its_value(chosen, expected) -> None:
 def test_every_output_marks_an_interpolated_value(chosen: OperatingPoint) -> None:
     sweep = within(0).at(chosen)
     bars = headline.latency_at_rate if chosen.rate_rps else lambda p: headline.throughput(None, p)
-    assert line_of(sweep).count("~") == 3
+    assert line_of(sweep).count("about") == 3
     assert to_markdown(result_table(sweep.table())).count("~") >= 3
     assert latex_with_notes(sweep, sweep.table()).count(r"\sim") >= 3
     assert list(figure_to_table(bars(sweep.points).to_dict())["marks"]) == ["~", "~"]
@@ -124,7 +124,7 @@ def test_a_difference_of_interpolated_latencies_is_marked() -> None:
     slower = curves()
     slower["latency_ms_p99"] *= 10
     pair = SweepPair(Side("before", within(0)), Side("after", within(0, slower)))
-    assert line_of(pair.sweep.at(RATE)).count("~") == 2
+    assert line_of(pair.sweep.at(RATE)).count("about") == 2
 
 
 def test_with_a_limit_the_p99_is_solid_and_the_limit_has_room() -> None:
@@ -136,7 +136,7 @@ def test_with_a_limit_the_p99_is_solid_and_the_limit_has_room() -> None:
 
 @pytest.mark.parametrize(("chosen", "rates_rps"), [(LIMIT, [200, 500]), (RATE, [100, 100])])
 def test_the_cards_get_the_nearest_measured_runs(chosen, rates_rps) -> None:
-    assert list(nearest_runs(within(0).at(chosen).runs)["arrival_rate_rps"]) == rates_rps
+    assert list(nearest_runs(within(0).at(chosen).figure_runs)["arrival_rate_rps"]) == rates_rps
 
 
 def test_no_interpolated_value_decides_compare_or_tune() -> None:
@@ -166,3 +166,22 @@ def test_a_bad_operating_point_is_refused_by_its_name(given) -> None:
 def test_a_sweep_without_curves_has_no_other_operating_point() -> None:
     with pytest.raises(InputError, match=r"rate_rps.*auto"):
         Sweep(sweep_of()).at(RATE)
+
+
+@pytest.mark.parametrize("limit_ms", [12.5, 18.5, 25.0])
+def test_an_interpolated_ratio_stays_within_what_its_values_allow(limit_ms: float) -> None:
+    sweep = within(0, curves().assign(p99_interval_share=0.6)).at(OperatingPoint(limit_ms))
+    jpaxos, spaxos = as_frame(sweep.table()).to_dict("records")
+    assert jpaxos["throughput_rps_low"] >= 100, "the lowest measured rate"
+    if "~" in spaxos["throughput_rps_marks"]:
+        low = spaxos["throughput_rps_low"] / jpaxos["throughput_rps_high"]
+        high = spaxos["throughput_rps_high"] / jpaxos["throughput_rps_low"]
+        assert low <= spaxos["vs_protocol_low"] < spaxos["vs_protocol_high"] <= high
+
+
+def test_with_a_baseline_the_answer_names_who_cannot_sustain_a_rate() -> None:
+    pair = SweepPair(Side("before", within(0)), Side("after", within(0)))
+    line = line_of(pair.sweep.at(OperatingPoint(rate_rps=400)))
+    assert facts(line)[-6:] == ["JPaxos", "400", "300"] * 2
+    assert facts(line).count("S-Paxos") == 2
+    assert line.count("baseline") == 2

@@ -680,3 +680,22 @@ def test_a_busy_open_loop_client_is_judged_by_how_late_it_sends(
     wait_ms = wait_share * OPEN["latency_ms_mean"]
     busy = judged(OPEN, cpu_cores_busiest_client_actor=0.95, phase_ms_client=wait_ms)
     assert ("saturated-client-actor" in rules(busy)) == is_reported
+
+
+@pytest.mark.system
+def test_an_overload_that_unsettles_the_leader_is_not_blamed_on_a_timeout() -> None:
+    base = {"backend": "simulation", "network_delay_ms": 1, "cpu_us_per_executed_request": 4000}
+    base |= {"arrival_rate_rps": 300, "warmup_s": 4, "duration_s": 8, "suspect_timeout_ms": 500}
+    (run,) = expand(suite := parse({"name": "overload", "base": base}))
+    row = row_of(suite, run, simulate(run.config), environment.describe())
+    assert row["leader_changes"] > 0
+    assert row["busiest_resource"] == "CPU of every host"
+    found = rules(pd.DataFrame([row]))
+    assert "offered-rate-missed" in found
+    assert "changing-leader" not in found
+
+
+@pytest.mark.parametrize(("completed", "is_reported"), [(200.0, True), (400.0, False)])
+def test_a_constant_latency_needs_fewer_tail_samples(completed: float, is_reported: bool) -> None:
+    latencies = dict.fromkeys(["latency_ms_p50", "latency_ms_p99", "latency_ms_p999"], 10.0)
+    assert ("too-short" in rules(FAULTLESS.assign(completed=completed, **latencies))) == is_reported

@@ -4,10 +4,33 @@ import pytest
 from msgspec.structs import replace
 
 from experiments.extras.advice import plan
-from experiments.extras.advice.answer import Advice, of_designs_alone, with_what_ifs
+from experiments.extras.advice.answer import (
+    Advice,
+    of_designs_alone,
+    with_stored_results,
+    with_what_ifs,
+)
 from experiments.extras.advice.design import COSTS
+from experiments.extras.advice.design_table import column_meanings
 from experiments.extras.advice.what_if import Quantity
 from tests.experiments.extras.advice.questions import computed, named, with_p99
+
+
+@pytest.mark.system
+def test_a_simulated_latency_holds_for_another_target_but_not_for_another_load() -> None:
+    stored = with_p99(computed(load_rps=5000, p99_ms=20), {"one leader": 15.0})
+    assert stored.recommended.name == "one leader"
+    stricter = with_stored_results(computed(load_rps=5000, p99_ms=14), stored)
+    assert stricter.table.set_index("design").loc["one leader", "verdict"] == "too slow"
+    assert stricter.recommended is not stricter.designs[0]
+    lighter = with_stored_results(computed(load_rps=4000, p99_ms=14), stored)
+    assert lighter.table["p99_ms"].isna().all()
+
+
+def test_every_column_of_the_tables_has_a_meaning() -> None:
+    advice = with_p99(computed(load_rps=5000, p99_ms=20), {"one leader": 15.0})
+    meanings = column_meanings(advice.decision)
+    assert all(meanings[heading] for table in advice.tables() for heading in table.headings[1:])
 
 
 def test_a_load_must_also_be_served_after_the_tolerated_crash() -> None:

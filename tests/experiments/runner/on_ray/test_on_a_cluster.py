@@ -15,7 +15,10 @@ from tests.support.ray_head import Head
 pytestmark = [pytest.mark.ray(own_cluster=True), pytest.mark.long]
 
 SUITE = """
+repeats = 1
 [base]
+soft_quota_cores = 0
+requests_per_frame_max = 0
 warmup_s = 0.1
 duration_s = 0.3
 cooldown_s = 0.0

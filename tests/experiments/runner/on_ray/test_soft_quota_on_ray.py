@@ -64,6 +64,7 @@ def test_both_actors_of_a_host_share_its_quota_and_reach_other_hosts_by_tcp(live
     assert (cores_by_host(row, counters, "cpu_s") < 3 * CORES).all(), "as Linux counts it"
     assert (row["host_cores"], row["ray_cores"], row["cores_kept_awake"]) == (CORES, 0, 1)
     assert row["throttled_share"] > 0.5
+    assert row["excess_quota_share"] == 0
     by_unix = counters.groupby("role")["unix_connections"].sum()
     assert by_unix.to_dict() == {"client_actor": 0, "coordinator": 3, "replica": 3}
     assert busy_loops() == []
@@ -91,6 +92,38 @@ def test_a_quota_limits_hosts_whose_modelled_links_have_room(live) -> None:
     row, _ = run(live, egress_mbit_s=1000, network_delay_ms=1)
     assert Bottleneck.of(row).name == "CPU of the leader"
     assert row["dilation"] == 1
+
+
+THREADED_SERVICE = """
+import hashlib
+from concurrent.futures import ThreadPoolExecutor
+from actors.services.registry import SERVICES
+from paxoscope.protocol import ServiceDefinition
+
+NULL, POOL = SERVICES.find("null"), ThreadPoolExecutor(1)
+
+class Verifier(NULL.service):
+    def execute(self, commands):
+        POOL.submit(hashlib.pbkdf2_hmac, "sha256", b"", b"", 1000 * commands.count).result()
+        return super().execute(commands)
+
+SERVICE = ServiceDefinition(
+    name="verifier", description="hashes in a thread", service=Verifier, workload=NULL.workload
+)
+"""
+
+
+@pytest.mark.long
+def test_the_thread_of_a_service_stays_within_the_quota(tmp_path: Path) -> None:
+    (tmp_path / "verifier.py").write_text(THREADED_SERVICE)
+    alone = {"protocol": "unreplicated", "replicas": 1, "service": "verifier", "clients": 50}
+    (tmp_path / "s.toml").write_text(Suite(name="s", repeats=1, base=BUSY | alone).to_toml())
+    ended = Command("run", "s.toml", "--no-report", "--out=out", folder=tmp_path).ended()
+    assert ended.code == 0, ended
+    row = store.read_runs(tmp_path / "out").iloc[0]
+    charged = cores_by_host(row, store.counters(tmp_path / "out"), "charged_s")
+    assert charged[0] == pytest.approx(CORES, rel=0.1)
+    assert row["excess_quota_share"] == 0
 
 
 LONG_STEP = """

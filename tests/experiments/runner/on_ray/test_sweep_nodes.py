@@ -33,7 +33,10 @@ from tests.support.fake_backend import WORKSTATION, FakeBackend, measured
 
 pytestmark = pytest.mark.system
 
-SUITE = Suite(name="s", repeats=2, base={"client_actors": 1, "warmup_s": 0.1, "duration_s": 0.5})
+STATED = {"clients": 1000, "soft_quota_cores": 0.0, "requests_per_frame_max": 0}
+SUITE = Suite(
+    name="s", repeats=2, base={"client_actors": 1, "warmup_s": 0.1, "duration_s": 0.5, **STATED}
+)
 
 
 class Lab(Cloud):
@@ -269,7 +272,9 @@ def test_a_resumed_sweep_waits_for_its_machines_after_ray_has_restarted(lab: Lab
 def test_more_client_actors_than_cpus_stay_on_one_node(
     lab: Lab, nodes: int, clients_apart: int
 ) -> None:
-    suite = Suite(name="s", base={"duration_s": 0.5}, axes={"client_actors": [1, 8]})
+    suite = Suite(
+        name="s", repeats=1, base={"duration_s": 0.5, **STATED}, axes={"client_actors": [1, 8]}
+    )
     lab.sweep(suite, new_nodes=nodes)
     placed = {(layout.hosts, *set(layout.clients)) for layout in lab.layouts()}
     assert placed == {(("n0", "n1", "n2"), f"n{nodes - 1}")}

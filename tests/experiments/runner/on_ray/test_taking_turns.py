@@ -19,7 +19,9 @@ pytestmark = pytest.mark.ray
 
 SUITE = Suite(
     name="tiny",
-    base={"replicas": 1, "clients": 2, "client_actors": 1, "warmup_s": 0.1, "duration_s": 0.3},
+    repeats=1,
+    base={"replicas": 1, "clients": 2, "client_actors": 1, "warmup_s": 0.1, "duration_s": 0.3}
+    | {"soft_quota_cores": 0.0},
 )
 
 

@@ -83,7 +83,9 @@ def test_slow_execution_gets_about_as_many_clients_as_it_needs() -> None:
 
 @pytest.mark.parametrize(("writes", "is_slow"), [("mixed", True), ("put", False)])
 def test_a_store_that_fills_slowly_is_announced_with_its_remedy(writes, is_slow, tmp_path) -> None:
-    suite = suite_of(**HOSTS, service="kv", kv_get_fraction=0.95, kv_writes=writes)
+    suite = suite_of(
+        **HOSTS, service="kv", kv_get_fraction=0.95, kv_writes=writes, kv_start="empty"
+    )
     assert ("kv_writes=put" in notes(suite, tmp_path)) == is_slow
 
 

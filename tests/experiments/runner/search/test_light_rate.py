@@ -17,7 +17,7 @@ from experiments.storage.record import RECORD_FILE
 from experiments.suite.run_config import BIN_S
 from tests import released
 from tests.properties.drawn import row
-from tests.support.fake_real_hosts import PEAKS_RPS, served
+from tests.support.fake_real_hosts import LARGE_MACHINE, PEAKS_RPS, served
 from tests.support.fake_reproduction import invoke
 from tests.support.results.single_run import row_of
 from tests.support.simulated import point
@@ -25,6 +25,12 @@ from tests.support.simulated import point
 pytestmark = pytest.mark.system
 
 TWO_SIZES = {"protocol": "jpaxos", "replicas": [3, 5]}
+
+
+@pytest.fixture
+def hosts(hosts):
+    hosts.node = LARGE_MACHINE
+    return hosts
 
 
 def with_cpu(share_of):
@@ -91,19 +97,16 @@ def test_batches_hide_how_busy_a_real_event_loop_would_be() -> None:
 def test_hosts_that_stay_busy_keep_the_third_rate_with_a_mark(hosts) -> None:
     hosts.behave = with_cpu(lambda _: 0.9)
     results = hosts.run(**TWO_SIZES)
-    assert rates_rps(hosts) == [1000, 200, 50]
-    assert price_rate_rps(results) == 50
+    assert rates_rps(hosts) == [1000, 200, 100], "a lower rate would give no p99"
+    assert price_rate_rps(results) == 100
     assert "†" in "".join(results.table()["latency_vs_first_marks"])
 
 
-def test_a_very_low_rate_on_real_hosts_is_brief_and_its_p99_imprecise(hosts, monkeypatch) -> None:
+def test_a_very_low_rate_on_real_hosts_is_brief(hosts, monkeypatch) -> None:
     monkeypatch.setitem(PEAKS_RPS, "jpaxos", 400)
     results = hosts.run(**TWO_SIZES)
-    assert price_rate_rps(results) == 10
-    assert {each.duration_s for each in hosts.ran if each.arrival_rate_rps == 10} == {12}
-    table = results.table()
-    assert all(table["latency_ms_p99_marks"])
-    assert not any(table["latency_ms_p50_marks"])
+    assert price_rate_rps(results) == 50, "the highest round rate below half the peak"
+    assert {each.duration_s for each in hosts.ran if each.arrival_rate_rps == 50} == {12}
 
 
 def test_a_probe_below_the_reference_rate_does_not_replace_it(hosts) -> None:

@@ -226,9 +226,9 @@ def test_a_search_on_real_hosts_ends_soon_after_they_are_saturated(limit: str, s
 
 def test_a_busy_cpu_gets_more_clients_and_larger_batches_until_that_gains_nothing() -> None:
     trials, peak = _trials_on_real_hosts("CPU", half_speed_clients=4000)
-    assert [each.clients for each in trials] == [4000, 16_000, 64_000, 190_000]
-    assert [each.batch_bytes_max for each in trials] == [65_507, 1 << 18, 1 << 20, 1 << 20]
-    assert peak.clients == 64_000, "they reach 96% of the last trial, which takes about 1 s"
+    assert [each.clients for each in trials] == [4000, 16_000, 64_000]
+    assert [each.batch_bytes_max for each in trials] == [65_507, 1 << 18, 1 << 20]
+    assert peak.clients == 64_000, "half as many again would wait for over 0.5 s"
 
 
 def test_a_search_crosses_a_plateau_of_one_step() -> None:
@@ -246,7 +246,7 @@ def test_a_search_crosses_a_plateau_of_one_step() -> None:
 def test_busy_clients_get_more_actors_as_far_as_the_nodes_have_cores() -> None:
     survey = {"can_pin": True, "client_actors_max": 3}
     trials, _ = _trials_on_real_hosts("CPU", 4000, client_cores=1.0, survey=survey)
-    assert [each.client_actors for each in trials] == [1, 2, 3, 3]
+    assert [each.client_actors for each in trials] == [1, 2, 3]
 
 
 @settings(max_examples=5, derandomize=True, deadline=None)

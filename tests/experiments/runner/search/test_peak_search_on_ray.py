@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from experiments.runner.on_ray.ray_backend import RayBackend
-from experiments.runner.suite_plan import at_peaks
+from experiments.runner.suite_plan import resolved
 from experiments.runner.sweep import pending_runs, run_all
 from experiments.schema.bottleneck import Cause
 from experiments.storage import store
@@ -24,7 +24,7 @@ def test_the_peak_is_what_a_modelled_disk_can_write(live: RayBackend, tmp_path: 
     suite = parse({"name": "disk", "peak": True, "loads_below_peak": 0, "base": base})
     with ResultsWriter(tmp_path, suite) as results:
         while runs := pending_runs(suite, results):
-            run_all(at_peaks(suite, results), runs, backend=live, results=results)
+            run_all(resolved(suite, results), runs, backend=live, results=results)
             assert set(results.outcomes().values()) == {"ok"}
     (peak,) = store.read_runs(tmp_path).to_dict("records")
     assert (peak["peak_role"], peak["limited_by"]) == ("at", Cause.DISK)

@@ -9,8 +9,8 @@ import paxoscope
 from actors.protocols.clients.latency_histogram import buckets_of
 from experiments.cli import tune
 from experiments.errors import EXIT_FAILED
+from experiments.runner.preparation import prepare_sweep
 from experiments.runner.progress.suite_estimate import forecast_of
-from experiments.suite import load_suite
 from tests.support.fake_real_hosts import IDLE_MS, PEAKS_RPS, queueing, served
 
 pytestmark = pytest.mark.system
@@ -40,7 +40,9 @@ def test_the_rate_is_found_to_five_percent_and_only_once(hosts, limit_ms, settin
     hosts.behave = queueing
     assert_highest_rates(hosts.run(p99_limit_ms=limit_ms, **settings), limit_ms)
     assert_highest_rates(paxoscope.load(hosts.folder), limit_ms)
-    assert not forecast_of(load_suite(str(hosts.folder / "suite.toml")), hosts.folder)
+    assert not forecast_of(
+        prepare_sweep(str(hosts.folder / "suite.toml"), hosts.folder).suite, hosts.folder
+    )
 
 
 def test_the_progress_expects_the_probes_before_they_are_chosen(hosts, capsys) -> None:
@@ -114,6 +116,18 @@ def test_a_p99_that_falls_with_the_rate_is_searched_upwards(hosts) -> None:
 
     hosts.behave = filling_batches
     assert_highest_rates(hosts.run(protocol="jpaxos", replicas=[3, 5], p99_limit_ms=10), 10)
+
+
+@pytest.mark.parametrize("filled_rps", [33_000, 43_000])
+def test_a_p99_that_falls_only_near_the_peak_is_found(hosts, filled_rps) -> None:
+    def waiting_for_the_delay(config):
+        result = queueing(config)
+        if 0 < config.arrival_rate_rps < filled_rps:
+            result.tables["latency"]["bucket"] = buckets_of(np.array([0.2]))[0]
+        return result
+
+    hosts.behave = waiting_for_the_delay
+    assert_highest_rates(hosts.run(protocol="jpaxos", replicas=[3, 5], p99_limit_ms=40), 40)
 
 
 @pytest.mark.parametrize("limit_ms", [3, 4.5, 7, 15])

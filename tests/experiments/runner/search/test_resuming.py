@@ -13,7 +13,7 @@ from experiments.runner.preparation import prepare_sweep
 from experiments.runner.search.peak_settings import prefer_stored
 from experiments.runner.suite_plan import searches_of
 from experiments.storage import store
-from tests.support.fake_real_hosts import ONE_RATE, fetch, queueing, retrying, served
+from tests.support.fake_real_hosts import LARGE_MACHINE, ONE_RATE, fetch, queueing, retrying, served
 
 pytestmark = pytest.mark.system
 
@@ -63,6 +63,7 @@ def shown_ids(folder) -> set[str]:
 
 
 def test_further_points_hide_no_run_of_a_folder_or_its_fetched_copy(hosts, tmp_path) -> None:
+    hosts.node = LARGE_MACHINE
     curve = set(hosts.run(**JPAXOS).runs["run_id"])
     fetch(hosts.folder, tmp_path / "home")
     extended = set(hosts.run(**JPAXOS, replicas=[3, 5]).runs["run_id"])
@@ -183,7 +184,7 @@ def test_another_suite_leaves_a_correction_pending(hosts, is_interrupted) -> Non
             return RunResult.failed("lost")
         return retrying(timeout_ms=5000)(config)
 
-    hosts.behave = behave
+    hosts.behave, hosts.node = behave, LARGE_MACHINE
     with suppress(KeyboardInterrupt):
         hosts.run(**ONE_RATE)
     hosts.behave = retrying(timeout_ms=5000)

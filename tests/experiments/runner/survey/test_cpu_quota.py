@@ -74,10 +74,11 @@ def test_failed_pilots_leave_the_share_of_the_machine() -> None:
         ({"transport": ["sockets", "ray"]}, 0),
         ({"profile": ["ethernet-10mbit"]}, 0),
         ({"suite": "leader_link"}, 0),
-        ({"suite": "real_hosts"}, 0),
+        ({"suite": "real_hosts"}, 0.2),
+        ({"fills_cpu": "false"}, 0),
     ],
 )
-def test_a_quota_is_only_a_default_of_one_suite(settings, quota_cores) -> None:
+def test_a_quota_is_only_a_default(settings, quota_cores) -> None:
     assert quotas(machines(1, 2), **settings) == {quota_cores}
 
 
@@ -122,11 +123,3 @@ def test_a_folder_keeps_its_quota_and_a_rerun_elsewhere_does_not(hosts) -> None:
     assert len(results.table()) == 1
     rerun = prepare_sweep(str(hosts.folder / store.SUITE_FILE), hosts.folder.with_name("new"))
     assert {point.soft_quota_cores for point in rerun.suite.points()} == {0}
-
-
-@pytest.mark.system
-def test_a_folder_from_before_the_quota_gets_none(hosts) -> None:
-    hosts.node = machines(1, 2)[0]
-    hosts.run("leader_cpu", **ONE_RATE, repeats=1, fills_cpu=False)
-    hosts.run("leader_cpu", **ONE_RATE, repeats=2)
-    assert {each.soft_quota_cores for each in hosts.ran} == {0}

@@ -58,7 +58,7 @@ def test_a_batch_leaves_a_slow_link_within_20_ms(link_mbit_s: float, batch_bytes
 
 
 def test_hosts_whose_quota_keeps_a_slow_link_idle_keep_large_batches() -> None:
-    survey = PINNED["survey"] | {"link_mbit_s": 10, "soft_quota_cores": 0.02}
+    survey = PINNED["survey"] | {"link_mbit_s": 10, "soft_quota_cores": 0.02, "quota_rule": "fill"}
     suite = parse(
         {
             "name": "x",

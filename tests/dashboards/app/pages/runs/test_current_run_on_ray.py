@@ -13,7 +13,10 @@ from tests.support.on_ray import wait_until_nothing_is_left
 from tests.support.pages.live_figure import TIMEOUT_S, evaluate_on_figure, wait_until
 
 SUITE = """
+repeats = 1
 [base]
+soft_quota_cores = 0
+requests_per_frame_max = 0
 clients = 50
 arrival_rate_rps = 500.0
 warmup_s = 0.5

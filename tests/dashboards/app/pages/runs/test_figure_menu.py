@@ -10,6 +10,7 @@ import pytest
 from plotly.io import to_json
 from typer.testing import CliRunner
 
+from dashboards.app import paper_dialog
 from dashboards.app.pages.runs import controls, for_paper, selection_view
 from dashboards.app.pages.runs.figure_menu import (
     CUSTOM,
@@ -23,7 +24,7 @@ from dashboards.app.pages.runs.figure_menu import (
 )
 from dashboards.app.pages.runs_state import RunsState
 from dashboards.app.result_index import ResultIndex
-from dashboards.export import images
+from dashboards.export import captions, images
 from dashboards.figures.catalogue import CATALOGUE
 from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.drawing.layout import place_settings
@@ -226,6 +227,8 @@ def assert_is_drawn_again(chosen: Selection, monkeypatch: pytest.MonkeyPatch) ->
         each.update_traces(customdata=None)
         for each in (draw(chosen, name), *again, names["figure"])
     )
+    for each in (of_page, of_code):  # The command leaves the notes to its caption.
+        captions.take_notes(each)
     assert to_json(of_command) == to_json(of_page)
     assert to_json(of_code) == to_json(of_page)
 
@@ -285,9 +288,9 @@ def test_an_export_is_refused_if_it_is_huge_or_another_one_runs(
 ) -> None:
     chosen = select_all(results, RunsState(("clients",), "throughput_by_clients"))
     monkeypatch.setattr(images, "save", lambda *_: pytest.fail("it starts a browser"))
-    monkeypatch.setattr(for_paper, "_WAIT_MAX_S", 0)
-    monkeypatch.setattr(for_paper, "_PIXELS_MAX", 1_000_000)
+    monkeypatch.setattr(paper_dialog, "_WAIT_MAX_S", 0)
+    monkeypatch.setattr(paper_dialog, "_PIXELS_MAX", 1_000_000)
     with pytest.raises(InputError, match="pixels"):
-        for_paper.image(chosen, "50cm", ".png")
-    with for_paper._rendering, pytest.raises(InputError, match="another"):
-        for_paper.image(chosen, "8cm", ".pdf")
+        paper_dialog.image(for_paper.paper_figure(chosen), "50cm", ".png")
+    with paper_dialog._rendering, pytest.raises(InputError, match="another"):
+        paper_dialog.image(for_paper.paper_figure(chosen), "8cm", ".pdf")

@@ -11,6 +11,7 @@ from dashboards.app.components import warnings_alert
 from dashboards.app.pages import run
 from dashboards.app.pages.runs import page as runs_page
 from dashboards.app.pages.runs import selection_view
+from dashboards.app.pages.runs.command import commands
 from dashboards.app.pages.runs.figure_menu import Selection
 from dashboards.app.pages.runs_state import RunsState
 from dashboards.app.result_index import ResultIndex
@@ -98,7 +99,8 @@ def test_a_chosen_view_is_kept_in_the_link_and_exported(browser: Browser, tmp_pa
         with page.expect_download() as download:
             page.get_by_role("button", name="SVG", exact=True).click()
         image = Path(download.value.path()).read_text()
-        assert "window 5" in image
+        assert "window 5" not in image
+        expect(page.locator("#paper-caption")).to_contain_text("window 5")
         assert re.search(r'<svg[^>]* width="317', image)
         page.get_by_label("Column width").fill("wide")
         expect(page.get_by_role("alert").filter(has_text="such as 8.4cm")).to_be_visible()
@@ -211,7 +213,7 @@ def test_the_command_repeats_only_the_chosen_runs(tmp_path: Path) -> None:
     points = results.points(["one", "two"])
     wanted = points[(points["case"] == name) & (points["clients"] > 10)]
     state = RunsState(folders=("one", "two"))
-    command = selection_view._command(Selection.of(results, state, wanted.index))
+    command = commands(Selection.of(results, state, wanted.index))
     assert shlex.split(command)[5:] == ["--set", "clients=[100, 1000]", "--set", f"case={name}"]
 
 
@@ -248,9 +250,8 @@ def test_an_exported_table_of_runs_with_faults_has_the_downtime(tmp_path: Path) 
     runs = runs_of(clients=(10,), repeats=3).assign(faults="1 kill host leader", leaderless_s=0.2)
     write_results(tmp_path / "one", runs)
     results = ResultIndex(tmp_path)
-    rows, columns = (
-        make(results, ["one"]) for make in (runs_page.table.table_rows, runs_page.table.columns)
-    )
+    rows = runs_page.table.table_rows(results, ["one"])
+    columns = runs_page.table.columns(results, RunsState(folders=("one",)))
     text = runs_page.table.as_text(rows, columns, "tex")
     assert "{Election} & {Downtime}" in text
     assert "& 0.200 &" in text
@@ -259,9 +260,8 @@ def test_an_exported_table_of_runs_with_faults_has_the_downtime(tmp_path: Path) 
 def test_a_single_repeat_has_no_interval_in_an_exported_table(tmp_path: Path) -> None:
     write_results(tmp_path / "one", runs_of(clients=(1000,), repeats=1))
     results = ResultIndex(tmp_path)
-    rows, columns = (
-        make(results, ["one"]) for make in (runs_page.table.table_rows, runs_page.table.columns)
-    )
+    rows = runs_page.table.table_rows(results, ["one"])
+    columns = runs_page.table.columns(results, RunsState(folders=("one",)))
     text = runs_page.table.as_text(rows, columns, "tex")
     assert "e+" not in text
     assert "wait" not in text

@@ -1,8 +1,8 @@
-"""Applies the fixes of warnings to the settings that a search has chosen.
+"""Applies the fixes of warnings to the settings that Paxoscope has chosen.
 
-A warning such as "Warm up longer" is an instruction to whoever chose the value. If a search did, it
-applies the fix and measures the point again, with all its repeats. That is a further attempt at the
-same question. The replaced attempt stays in the folder, but readers do not get it.
+A warning such as "Warm up longer" is an instruction to whoever chose the value. If Paxoscope did,
+it applies the fix and measures the point again, with all its repeats. That is a further attempt at
+the same question. The replaced attempt stays in the folder, but readers do not get it.
 
 Only a warning causes another attempt, never the measured value itself.
 """
@@ -16,9 +16,10 @@ from experiments.analysis.warnings.fixes import Change, Fix, FixRecipe
 from experiments.analysis.warnings.result_checks import at_percentile, check_results, group_by_rule
 from experiments.analysis.warnings.rule import Rule
 from experiments.analysis.warnings.rules import RULES
-from experiments.schema.peak_roles import AT, LOWER_LOADS
+from experiments.runner.planning.method import Method
+from experiments.schema.peak_roles import AT, TRIAL
 from experiments.schema.rows import Run
-from experiments.schema.validity import is_valid_run
+from experiments.schema.validity import is_unsafe_run, is_valid_run
 from experiments.storage.answers import Answers
 from experiments.suite import Suite, run_of
 from experiments.suite.run_config import RunConfig
@@ -26,7 +27,7 @@ from experiments.suite.run_config import RunConfig
 CORRECTIONS_MAX = 2
 
 Correct = Callable[[RunConfig, Change], RunConfig | None]
-"""Returns a point with as much of a change as a search may make, or None if it may make none."""
+"""Returns a point with as much of a change as its open settings allow; None if that is none."""
 
 
 class Corrections:
@@ -39,9 +40,12 @@ class Corrections:
     def latest(self, point: RunConfig, correct: Correct, made: int = 0) -> RunConfig:
         """Return `point`, or its correction if one of its runs calls for it.
 
-        `made` is the number of corrections that have led to `point`.
+        `made` is the number of corrections that have led to `point`. A point that has violated
+        safety stays, because other settings might hide the bug.
         """
         for _ in range(made, CORRECTIONS_MAX):
+            if any(map(is_unsafe_run, self._rows(point))):
+                break
             fixes = (self._fixes.get(row["run_id"]) for row in self.valid_rows(point))
             attempts = (correct(point, fix) for fix in fixes if fix)
             if (corrected := next(filter(None, attempts), None)) is None:
@@ -51,17 +55,22 @@ class Corrections:
 
     def valid_rows(self, point: RunConfig) -> Iterator[Run]:
         """Yield the valid runs among the repeats that the suite asks for, in their order."""
-        for repeat in range(self._suite.repeats):
-            row = self.answers.row_of(run_of(self._suite, point, repeat))
-            if row is not None and is_valid_run(row):
-                yield row
+        return filter(is_valid_run, self._rows(point))
+
+    def _rows(self, point: RunConfig) -> Iterator[Run]:
+        runs = (run_of(self._suite, point, repeat) for repeat in range(self._suite.repeats_min))
+        return filter(None, map(self.answers.row_of, runs))
 
     @cached_property
     def _fixes(self) -> dict[str, Change]:
         """The change that clears all warnings about a run, by run_id."""
         rows = self.answers.rows
-        measured = [row for row in rows.values() if row["peak_role"] in (AT, *LOWER_LOADS)]
-        warnings = at_percentile(check_results(pd.DataFrame(measured)))
+        # No setting ends an outage that the user's faults cause.
+        measured = [row for row in rows.values() if row["peak_role"] != TRIAL and not row["outage"]]
+        if not measured:
+            return {}
+        tail_column = Method.of(self._suite).tail_column
+        warnings = at_percentile(check_results(pd.DataFrame(measured)), tail_column)
         pairs = zip(warnings["rule"], warnings["run_id"], strict=True)
         is_fixed = [self._invalidates(RULES[name], rows[run_id]) for name, run_id in pairs]
         return {
