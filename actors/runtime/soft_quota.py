@@ -66,13 +66,14 @@ class SoftQuota:
         cpu_s: Callable[[], float] = time.thread_time,
         service_cpu_s: Callable[[], float] = SERVICE_THREADS.cpu_s,
         sleep: Callable[[float], None] = time.sleep,
+        speed: Callable[[], float] = lambda: 1.0,
     ) -> None:
         self._full_cores = cores / dilation
         self.cores = self._full_cores
         """The share of a real core. Time dilation slows the CPU down like everything else."""
         self.charged_s = 0.0
         """The CPU time that this actor has paid for."""
-        self._now, self._cpu_s, self._sleep = now, cpu_s, sleep
+        self._now, self._cpu_s, self._sleep, self._speed = now, cpu_s, sleep, speed
         self._shared = SharedNumbers(_NUMBERS, directory / f"host-{host}{_SUFFIX}")
         self._threads_lock = threading.Lock()
         self._thread = _ThreadAccount()
@@ -92,6 +93,7 @@ class SoftQuota:
         slice_s = SLICE_S * self.cores
         if debt_s < slice_s:
             return
+        debt_s *= self._speed()
         while debt_s > 0 and not self._shared.values[_IS_LIFTED]:
             if (wait_s := self._reserve(min(debt_s, slice_s))) > 0:
                 self._sleep(wait_s)

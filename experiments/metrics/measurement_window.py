@@ -48,6 +48,20 @@ def replies_by_bin(timeline: pd.DataFrame, warmup_s: float, duration_s: float) -
     return completed.reindex(window_bins(warmup_s, duration_s), fill_value=0).to_numpy(np.float64)
 
 
+def replies_between_bursts(timeline: pd.DataFrame, warmup_s: float, duration_s: float) -> float:
+    """Return the window's replies, with each bin's spread evenly over the silence before it.
+
+    Hosts work on a burst of replies during that silence. A plain count would include a whole burst
+    or none, depending on where the window ends. Without silent bins, both are the same.
+    """
+    by_bin = timeline.groupby("bin")["completed"].sum()
+    bursts = by_bin[by_bin > 0]
+    bins = window_bins(warmup_s, duration_s)
+    ends = np.append(bursts.index[0], bursts.index + 1)  # No burst precedes the first one.
+    before, after = np.interp([bins.start, bins.stop], ends, np.append(0, bursts.cumsum()))
+    return float(after - before)
+
+
 def sums_in_window(
     counters: pd.DataFrame, warmup_s: float, duration_s: float, *, by: str, columns: Iterable[str]
 ) -> pd.DataFrame:

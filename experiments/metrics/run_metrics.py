@@ -33,7 +33,12 @@ from experiments.metrics.health import Tables
 from experiments.metrics.host_usage import leader_samples, usage_by_role
 from experiments.metrics.latency_tables import percentiles
 from experiments.metrics.lateness import lateness_ms
-from experiments.metrics.measurement_window import in_window, replies_by_bin, sums_in_window
+from experiments.metrics.measurement_window import (
+    in_window,
+    replies_between_bursts,
+    replies_by_bin,
+    sums_in_window,
+)
 from experiments.metrics.node_usage import node_columns
 from experiments.metrics.offered_load import overloaded
 from experiments.metrics.p99_interval import (
@@ -79,7 +84,7 @@ def run_metrics(config: RunConfig, tables: Tables) -> dict[str, float]:
         **fault_metrics,
     }
     metrics |= _window_error_metrics(config, tables["latency"], metrics)
-    metrics |= _host_metrics(config, tables["counters"], metrics["completed"])
+    metrics |= _host_metrics(config, tables["counters"], metrics["throughput_rps"])
     return metrics | {"retry_wait_s": retry_wait_s(config, tables, metrics)}
 
 
@@ -90,11 +95,15 @@ def _client_metrics(config: RunConfig, tables: Tables) -> dict[str, float]:
     end_s = config.warmup_s + config.duration_s
     completed = float(window["completed"].sum())
     before_window = float(in_window(timeline, 0.0, config.warmup_s)["completed"].sum())
-    throughput = {"throughput_rps": completed / config.duration_s}
+    span = config.warmup_s, config.duration_s
+    # Otherwise, a silence may be an outage, or a lack of requests.
+    is_always_busy = completed and not (config.faults or config.arrival_rate_rps)
+    has_bursts = config.has_real_hosts and is_always_busy
+    replies = replies_between_bursts(timeline, *span) if has_bursts else completed
+    throughput = {"throughput_rps": replies / config.duration_s}
     in_flight = _in_flight_metrics(config, timeline)
     batch_requests, _ = open_batches(config)
     latencies_ms = percentiles(window, tables["latency"], end_s)
-    span = config.warmup_s, config.duration_s
     return {
         **throughput,
         "latency_ms_mean": quotient(float(window["latency_ms_sum"].sum()), completed),
@@ -159,12 +168,12 @@ def _fault_metrics(config: RunConfig, tables: Tables) -> dict[str, float]:
     }
 
 
-def _host_metrics(config: RunConfig, counters: pd.DataFrame, completed: float) -> dict[str, float]:
+def _host_metrics(config: RunConfig, counters: pd.DataFrame, rate_rps: float) -> dict[str, float]:
     """Return the usage of the leader's host and the mean of the others, also per request."""
     hosts = usage_by_role(counters, config.warmup_s, config.duration_s)
     return {
         "follower_lag_share": follower_lag_share(config, counters, hosts),
-        **role_costs(hosts, completed / config.duration_s),
+        **role_costs(hosts, rate_rps),
     }
 
 
