@@ -1,0 +1,43 @@
+"""Which runs count as disturbed by other programs."""
+
+import math
+
+import pandas as pd
+import pytest
+
+from actors.protocols.config import CPU_COSTS
+from experiments.metrics.disturbance import are_disturbed, disturbance, is_disturbed
+
+
+def run(background_share: float, lost_share: float = math.nan, **columns: float):
+    conditions = {"background_cpu_share": background_share, "lost_quota_share": lost_share}
+    return dict.fromkeys(CPU_COSTS, 0.0) | conditions | columns
+
+
+CASES = {
+    "idle": (run(0.03), False),
+    "busy": (run(0.2), True),
+    "virtual time": (run(math.nan), False),
+    "modelled CPU": (run(0.5, cpu_us_per_message=5.0), False),
+    "quota on an idle machine": (run(0.03, 0.04), False),
+    "quota on a busy machine": (run(0.2, 0.02), True),
+    "starved by other programs": (run(0.08, 0.13), True),
+    "starved by its own quotas": (run(0.02, 0.6), False),
+}
+
+
+@pytest.mark.parametrize("case", CASES)
+def test_the_conditions_decide_whether_a_run_is_disturbed(case: str) -> None:
+    row, expected = CASES[case]
+    assert is_disturbed(row) == expected
+
+
+def test_a_table_is_rated_like_its_rows() -> None:
+    rows, expected = zip(*CASES.values(), strict=True)
+    rated = are_disturbed(pd.DataFrame(rows, index=list(CASES)))
+    assert rated.to_dict() == dict(zip(CASES, expected, strict=True))
+
+
+def test_the_disturbance_grows_with_the_load_of_other_programs() -> None:
+    assert disturbance(run(0.05)) < disturbance(run(0.2)) < disturbance(run(0.4))
+    assert disturbance(run(0.2, 0.15)) < disturbance(run(0.4, 0.5))
