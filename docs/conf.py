@@ -1,7 +1,7 @@
 """Configures Sphinx, which builds the manual: `make docs`.
 
 The source folder is the repository, so that pages can link to its other pages and files. Pages are
-plain Markdown. The navigation comes from the lists of links in docs/contents.md.
+plain Markdown. The navigation is the first list of links in docs/index.md.
 """
 
 import re
@@ -9,6 +9,8 @@ from pathlib import Path
 
 from pygments.lexers.special import TextLexer
 from sphinx.application import Sphinx
+from sphinx.environment import BuildEnvironment
+from sphinx.util import docname_join
 
 from experiments import __version__
 
@@ -35,25 +37,27 @@ html_extra_path = ["site/index.html"]
 html_js_files = [("search_ranking.js", {"defer": "defer"})]  # After the scripts of the search.
 html_copy_source = html_show_copyright = html_show_sphinx = html_use_index = False
 
+_LINK_TO_PAGE = re.compile(r"\[([^]]+)\]\(([\w./-]+)\.md\)")
+
 
 def setup(app: Sphinx) -> None:
     """Add the navigation, and show fault schedules as plain text."""
     app.connect("source-read", _add_navigation)
+    app.connect("env-updated", _allow_pages_outside_the_navigation)
     app.add_lexer("faults", TextLexer)
 
 
-def _add_navigation(app: Sphinx, name: str, source: list[str]) -> None:
-    """Append a hidden table of contents to the first page, for each list of docs/contents.md."""
+def _add_navigation(_: Sphinx, name: str, source: list[str]) -> None:
+    """Append a hidden table of contents to the first page, with the links of its first section."""
     if name != root_doc:
         return
-    contents = (Path(app.srcdir) / "docs" / "contents.md").read_text(encoding="utf-8")
-    sections: dict[str, list[str]] = {}
-    titles: list[str] = []
-    for line in contents.splitlines():
-        if heading := re.match(r"##(#?) (.+)", line):
-            titles = [*titles[: len(heading[1])], heading[2]]
-        elif link := re.match(r"- \[(.+?)\]\(([\w./-]+)\.md\)", line):
-            sections.setdefault(": ".join(titles), []).append(f"{link[1]} <{link[2]}>")
-    for caption, entries in sections.items():
-        options = ["```{toctree}", ":hidden:", f':caption: "{caption}"']
-        source[0] += "\n".join(["\n", *options, "", *entries, "```"])
+    first_section = source[0].split("\n## ")[1]
+    entries = [f"{title} <{page}>" for title, page in _LINK_TO_PAGE.findall(first_section)]
+    source[0] += "\n".join(["\n", "```{toctree}", ":hidden:", "", *entries, "```"])
+
+
+def _allow_pages_outside_the_navigation(app: Sphinx, environment: BuildEnvironment) -> None:
+    """Let Sphinx warn only about pages to which the first page has no link."""
+    first_page = Path(app.srcdir, f"{root_doc}.md").read_text(encoding="utf-8")
+    for _, page in _LINK_TO_PAGE.findall(first_page):
+        environment.metadata[docname_join(root_doc, page)]["orphan"] = True

@@ -1,4 +1,4 @@
-"""The example protocol of docs/guides/protocol.md works with every command."""
+"""The example protocol of docs/guides/extend.md#add-a-protocol works with every command."""
 
 import os
 import shutil

@@ -1,4 +1,6 @@
-"""How a protocol shows its own log and messages in the playground. See docs/guides/lecture.md.
+"""How a protocol shows its own log and messages in the playground.
+
+docs/guides/teaching.md#show-your-own-protocol has an example.
 
 The playground is the page that animates a simulated run. Each of these parts is optional, and only
 used while the run is recorded:

@@ -1,7 +1,7 @@
 """Finds protocols by name. All other code treats them alike.
 
 A protocol is a file that defines a `PROTOCOL`, in this package or in the current folder.
-docs/guides/protocol.md has an example. `Protocol` is the type of that declaration, and `PROTOCOLS`
+docs/guides/extend.md has an example. `Protocol` is the type of that declaration, and `PROTOCOLS`
 finds and checks the declarations.
 
 A protocol may also declare a *cost model*: a function that lists the messages of one `Round`, from

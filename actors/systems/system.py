@@ -1,7 +1,7 @@
 """The interface of an external system: starting hosts, finding the leader, performing operations.
 
 Paxoscope takes care of folders, ports, logs, signals, cuts, timeouts and clean-up.
-docs/guides/own-system.md has an example.
+docs/guides/external-systems.md#benchmark-your-own-system has an example.
 """
 
 from collections.abc import Awaitable, Callable, Sequence

@@ -101,7 +101,7 @@ def render(path: Path) -> str:
     title = escape(headings[0] if headings else "Manual")
     style = look.system_style_sheet() + _STYLE
     root = address("/")
-    contents = address(f"{PATH}docs/contents.md")
+    contents = address(PATH + FIRST_PAGE)
     return (
         '<!doctype html><html lang="en"><meta charset="utf-8">'
         '<meta name="viewport" content="width=device-width, initial-scale=1">'

@@ -41,7 +41,9 @@ _SIMULATED_AS = {
     candidates.RELAYS: "`pigraft`",
     candidates.SHARED_DISSEMINATION: "`sraft`",
     candidates.ROTATING_OWNERS: "`mencius`",
-    candidates.GROUPS: "`raft` with [groups](../explanations/groups.md) on all hosts",
+    candidates.GROUPS: (
+        "`raft` with [groups](../explanations/protocols.md#groups-multi-raft) on all hosts"
+    ),
     candidates.GROUPS_OF_THREE: "`raft` with groups, if there are more than three hosts",
 }
 
@@ -58,7 +60,7 @@ _COLUMNS = {
     "crashes tolerated": "The number of arbitrary host crashes that it survives.",
     "total order": "Whether all requests are in one log, as transactions and scans need.",
     "window; batch bytes; batch delay ms; relay groups": (
-        "The [tuning](../internals/advice.md#tuning) used in all of the row's runs. It is "
+        "The [tuning](../guides/advise.md#tuning) used in all of the row's runs. It is "
         "computed if the peak is."
     ),
     "latency ms at low load": (
@@ -83,7 +85,7 @@ def page() -> Iterator[str]:
     yield "# Design advice"
     yield (
         "This page lists what `paxoscope advise` accepts and what it prints. "
-        "[Choose a design](../start/choose-a-design.md) is its tutorial."
+        "[Choose a design](../guides/advise.md) is its tutorial."
     )
     yield from _options()
     yield from _rows()
@@ -163,12 +165,21 @@ def _service_fields() -> list[tuple[str, str, str]]:
             str(config.modelled_cores),
         ),
         ("delay_ms", "The one-way network delay.", f"{config.network_delay_ms:g} ms"),
-        ("profile", "Hosts that were [fitted to your system](../guides/calibration.md).", ""),
-        ("disk", "A [disk](../guides/hosts.md#add-a-disk) to which hosts sync.", "no disk"),
-        ("workload", "A [key-value workload](../guides/workloads.md).", "opaque requests"),
+        (
+            "profile",
+            "Hosts that were [fitted to your system](../guides/advise.md#calibrate-the-model).",
+            "",
+        ),
+        ("disk", "A [disk](../guides/sweeps.md#add-a-disk) to which hosts sync.", "no disk"),
+        (
+            "workload",
+            "A [key-value workload](../guides/sweeps.md#run-ycsb-workloads-and-traces).",
+            "opaque requests",
+        ),
         (
             "regions",
-            "The [regions](../guides/regions.md) of hosts and clients. The leader is in the first.",
+            "The [regions](../guides/sweeps.md#spread-hosts-over-regions) of hosts and clients. "
+            "The leader is in the first.",
             "one region",
         ),
     ]
@@ -206,12 +217,13 @@ def _rules() -> Iterator[str]:
     yield (
         "In regions, rotating owners come before the other designs unless you give `--p99`, "
         "because their clients use the nearest host.\n"
-        "[The internals](../internals/advice.md#margins) have the margins."
+        "[The guide](../guides/advise.md#margins) lists the margins."
     )
     yield "## The stated errors"
     yield (
         "An answer quotes up to two [model error ranges](errors.md), for peak throughput and "
         "latency, or says that no comparable measurement exists.\n"
-        "Calibrated CPU errors apply only with a [calibrated](../guides/calibration.md) "
+        "Calibrated CPU errors apply only with a "
+        "[calibrated](../guides/advise.md#calibrate-the-model) "
         "`--profile` whose CPU costs are unchanged."
     )

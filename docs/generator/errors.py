@@ -29,8 +29,8 @@ def page() -> Iterator[str]:
         "This page summarizes `paxoscope reproduce validation`. A positive error means that "
         "the model overestimates.\n"
         "Fitted points and post hoc peaks are excluded. See [the "
-        "method](../internals/scorecard.md#the-scorecard-of-the-model) and "
-        "[disclosures](../internals/scorecard.md#disclosures)."
+        "method](../internals/validation.md#the-scorecard-of-the-model) and "
+        "[disclosures](../internals/validation.md#disclosures)."
     )
     yield "## Peak throughput"
     yield f"**{scorecard.sentence}**"
@@ -81,7 +81,7 @@ def _faults(scorecard: Validation) -> Iterator[str]:
     yield (
         "Each cell shows the measured value, in requests/s or in seconds, and the error of the "
         "model. Errors outside the tolerance are bold.\n"
-        "[The scorecard](../internals/scorecard.md#faults-on-real-links) discusses them."
+        "[The scorecard](../internals/validation.md#faults-on-real-links) discusses them."
     )
     yield table(
         ["fault", *(measure.name.lower() for measure in FaultMeasure)],

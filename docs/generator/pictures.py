@@ -32,21 +32,30 @@ class Example(NamedTuple):
 
 
 EXAMPLES = {
-    "failover.png": Example("guides/failover.md", "faults_over_time"),
+    "failover.png": Example("guides/faults.md", "faults_over_time"),
     "gain-map.png": Example("explanations/findings.md", "gain_map"),
-    "peaks.png": Example("guides/peaks.md", "latency"),
-    "regions.png": Example("guides/regions.md", "latency_by_region"),
+    "peaks.png": Example("guides/sweeps.md", "latency", section="Find the peak throughput"),
+    "regions.png": Example(
+        "guides/sweeps.md", "latency_by_region", section="Spread hosts over regions"
+    ),
     "results.png": Example("guides/results.md", "throughput_by_clients"),
     "service_by_host.png": Example(
-        "guides/slow-host.md", "service_by_host", {"case": "left behind", "protocol": "spaxos"}
+        "guides/faults.md",
+        "service_by_host",
+        {"case": "left behind", "protocol": "spaxos"},
+        section="Measure the cost of a slow host",
     ),
-    "tuning.png": Example("guides/peaks.md", "best_settings", section="Tune for a latency bound"),
-    "workloads.png": Example("guides/workloads.md", "reads_and_writes"),
+    "tuning.png": Example("guides/sweeps.md", "best_settings", section="Tune for a latency bound"),
+    "workloads.png": Example(
+        "guides/sweeps.md", "reads_and_writes", section="Run YCSB workloads and traces"
+    ),
 }
 
 WIDE_EXAMPLES = {
-    "breakdown.png": Example("guides/breakdown.md", "latency_breakdown"),
-    "first-experiment.png": Example("start/first-experiment.md", "latency_breakdown"),
+    "breakdown.png": Example(
+        "guides/results.md", "latency_breakdown", section="Break down latency and network cost"
+    ),
+    "first-experiment.png": Example("start/get-started.md", "latency_breakdown"),
 }
 
 

@@ -15,8 +15,8 @@ from docs.generator.source import Definition
 _LINE_MAX = 80
 
 _INTRODUCTION = """\
-This page lists all [public](../explanations/public.md) names. The package ships type
-annotations. For an introduction, see [the guide](../guides/python.md).
+This page lists all [public](../reference/public.md) names. The package ships type
+annotations. For an introduction, see [the guide](../guides/results.md#use-python-or-a-notebook).
 
 Examples assume `import paxoscope`. The [`run`](#run) example creates `results/demo`, which
 other examples read."""

@@ -13,7 +13,7 @@ from experiments.schema.columns import CAUSES, described_tables
 from experiments.storage import store
 from experiments.text.tags import rule_name
 
-BOTTLENECKS_PATH = Path(__file__).parents[1] / "explanations" / "limits.md"
+BOTTLENECKS_PATH = Path(__file__).parents[1] / "guides" / "results.md"
 
 _COLUMNS = """\
 `paxoscope list columns` prints these descriptions. A name ends in its unit: `_s`, `_ms`, `_us`,
@@ -55,7 +55,7 @@ def columns_page() -> Iterator[str]:
 
 
 def bottlenecks_page() -> str:
-    """Return the handwritten page on bottlenecks, with an up-to-date table of their causes."""
+    """Return the handwritten page on results, with an up-to-date table of bottlenecks."""
     causes = table(("`limited_by`", "meaning", "what to do"), (row[:3] for row in CAUSES))
     page = BOTTLENECKS_PATH.read_text(encoding="utf-8")
     return re.sub(r"(?m)^\| `limited_by` .*(\n\|.*)+", causes, page)

@@ -1,4 +1,4 @@
-"""Takes the manual's pictures of the dashboard.
+"""Takes the manual's pictures of the dashboard, and the README's of the demo's report.
 
 `make pictures` runs this with a folder that holds only the suites `gain_and_price` and `intro`.
 """
@@ -21,15 +21,17 @@ _WIDTH_PX = 1400
 
 
 class Screen(NamedTuple):
-    """The top of a page of the dashboard."""
+    """The top of a page of the dashboard, or of a report."""
 
     address: str
+    """Relative to the dashboard, or to the folder of results if it names an HTML file."""
     last_drawn: str
     """A selector of what appears last."""
     height_px: int
 
 
 SCREENS = {
+    "demo.png": Screen("intro/report.html", ".scatterlayer .point", 900),
     "gain-and-price.png": Screen("?folder=gain_and_price", ".scatterlayer .point", 800),
     "dashboard.png": Screen("?folder=intro", ".scatterlayer .point", 900),
     "form.png": Screen("start", "#form-time:has-text('About')", 900),
@@ -45,7 +47,8 @@ def store(root: Path) -> None:
         for name, screen in SCREENS.items():
             page = browser.new_page(viewport={"width": _WIDTH_PX, "height": screen.height_px})
             page.set_extra_http_headers({"Authorization": f"Bearer {token_file.read_or_create()}"})
-            page.goto(address + screen.address, wait_until="networkidle")
+            base = f"{root.resolve().as_uri()}/" if screen.address.endswith(".html") else address
+            page.goto(base + screen.address, wait_until="networkidle")
             page.wait_for_selector(screen.last_drawn)
             page.screenshot(path=image_files.FOLDER / name, animations="disabled")
             page.close()

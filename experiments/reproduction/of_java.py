@@ -4,7 +4,7 @@ The claims in `of_paper` rest on the profile `srds12`, whose share of execution 
 peaks are simulated with the profile `java17`, which is fitted to the CPU time of the authors'
 JPaxos of 2021. The load of the followers and the latency need no model: they are the measurements
 themselves, which `validation.toml` stores. The latency is compared with JPaxos of 2012, which has
-the same timer as S-Paxos. docs/internals/scorecard.md has the method.
+the same timer as S-Paxos. docs/internals/validation.md has the method.
 """
 
 from collections.abc import Mapping

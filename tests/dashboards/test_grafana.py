@@ -68,7 +68,7 @@ def test_every_panel_has_a_unique_id_title_description_and_unit() -> None:
 
 
 def test_variables_and_panels_have_the_fields_that_grafana_requires() -> None:
-    """The other fields were compared with Grafana's types: see docs/internals/platforms.md."""
+    """The other fields were compared with Grafana's types: see docs/reference/platforms.md."""
     assert all(
         {"text", "value"} <= each.get("current", {"text": "", "value": ""}).keys()
         for each in VARIABLES.values()

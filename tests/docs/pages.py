@@ -34,10 +34,16 @@ def blocks(page: str, language: str) -> list[str]:
 
 
 def section(page: str, heading: str) -> str:
-    """Return the text below a heading of the second level."""
-    _, found, rest = page.partition(f"\n## {heading}\n")
-    assert found, f"no section {heading}"
-    return rest.partition("\n## ")[0]
+    """Return the text below a heading, with its subsections."""
+    (found,) = re.finditer(rf"^(##+) {re.escape(heading)}$", page, re.MULTILINE)
+    next_heading = rf"\n#{{2,{len(found[1])}}} "
+    return re.split(next_heading, page[found.end() :], maxsplit=1)[0]
+
+
+def example(heading: str) -> str:
+    """Return the Python file of a section of the page on writing a protocol or service."""
+    (source,) = blocks(section(read("guides/extend.md"), heading), "python")
+    return source
 
 
 def rows(text: str) -> list[list[str]]:

@@ -19,7 +19,7 @@ def answer_of_tutorial(crashes: int) -> Advice:
 @pytest.mark.system
 def test_the_tutorial_quotes_the_rows_the_recommendation_and_the_errors() -> None:
     advice = answer_of_tutorial(crashes=0)
-    sentence, table, errors = blocks(read("start/choose-a-design.md"), "text")
+    sentence, table, errors = blocks(section(read("guides/advise.md"), "Choose a design"), "text")
     assert sentence.partition(":")[0] == advice.sentence.partition(":")[0]
     title, *lines = table.splitlines()
     headings, *cells = (re.split(" {2,}", line) for line in lines)

@@ -18,23 +18,23 @@ import pytest
 from docs.generator.examples import fences, follow
 from experiments.jobs.submit_reproduction import EVALUATIONS
 from experiments.suite import built_in_suites, load_suite
-from tests.docs.pages import DOCS, PAGES, ROOT, USERS_PAGES, blocks, name_of, read
+from tests.docs.pages import DOCS, PAGES, ROOT, USERS_PAGES, blocks, example, name_of
 from tests.support.command import Command
 from tests.support.command_parser import ROOT_COMMAND, parse
 
 NUMBER = re.compile(r"\d+(?:[.,]\d+)*")
 
 OWN_PROTOCOLS = {
-    "primary_backup.py": "guides/protocol.md",
-    "chain.py": "guides/survive-crashes.md",
-    "turns.py": "guides/take-turns.md",
+    "primary_backup.py": "Add a protocol",
+    "chain.py": "Make a protocol survive crashes",
+    "turns.py": "Write a leaderless protocol",
 }
 
 
 def pages_to_run() -> Iterator[Any]:
     for page in USERS_PAGES:
         if blocks(page.read_text(), "sh"):
-            marks = () if page.stem == "failover" else pytest.mark.long
+            marks = () if page.stem == "faults" else pytest.mark.long
             yield pytest.param(page, id=name_of(page), marks=marks)
     findings = DOCS / "explanations/findings.md"
     yield pytest.param(findings, id=name_of(findings), marks=pytest.mark.release)
@@ -89,8 +89,8 @@ def _files_of_all_pages(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None
     for fence in (each for page in PAGES for each in fences(page.read_text())):
         if fence.file:
             (tmp_path / fence.file).write_text(fence.text)
-    for file, page in OWN_PROTOCOLS.items():
-        (tmp_path / file).write_text(*blocks(read(page), "python"))
+    for file, heading in OWN_PROTOCOLS.items():
+        (tmp_path / file).write_text(example(heading))
     (tmp_path / "trace.csv").write_text("operation,key,size\nget,user1,0\n")
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("RAY_API_SERVER_ADDRESS", "http://HEAD:8265")  # As a test bed does.

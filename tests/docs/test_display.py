@@ -1,4 +1,4 @@
-"""What docs/guides/lecture.md promises to a protocol of your own."""
+"""What docs/guides/teaching.md#teach-with-the-playground promises to a protocol of your own."""
 
 from typing import Any
 
@@ -10,7 +10,7 @@ from tests.docs.pages import blocks, read
 from tests.support.captions import false_claims, told
 from tests.support.own_protocols import load
 
-(PARTS,) = blocks(read("guides/lecture.md"), "python")
+(PARTS,) = blocks(read("guides/teaching.md"), "python")
 
 REST = """
     def replicate(self, number, batch):

@@ -23,7 +23,7 @@ from actors.protocols.types import is_host_local
 from actors.services.registry import ServiceDefinition
 from actors.simulation.system import System
 from actors.simulation.trace import Event
-from dashboards.app import server
+from dashboards.app import manual, server
 from experiments.analysis.regressions import VERDICTS
 from experiments.model.capacity import capacity
 from experiments.reproduction.claims import CLAIMS
@@ -40,6 +40,7 @@ from tests.docs.pages import (
     ROOT,
     USERS_PAGES,
     blocks,
+    example,
     name_of,
     names,
     read,
@@ -49,8 +50,7 @@ from tests.docs.pages import (
 
 README = (ROOT / "README.md").read_text()
 PROTOCOLS_PAGE = read("explanations/protocols.md")
-MESSAGE_COUNTS_PAGE = read("internals/message-counts.md")
-RAFT_PAGE = read("internals/raft.md")
+DETAILS_PAGE = read("internals/protocols.md")
 CLAIMS_PAGE = read("internals/claims.md")
 
 
@@ -68,10 +68,11 @@ def test_the_pages_that_the_code_refers_to_exist() -> None:
     folders = ("actors", "experiments", "dashboards", "paxoscope")
     files = [each for folder in folders for each in (ROOT / folder).rglob("*.*")]
     texts = [each.read_text() for each in files if each.suffix in {".py", ".toml", ".json"}]
-    found = re.findall(r'(?:"([^"\n]+)" in )?docs/([\w/-]+\.md)', "\n".join(texts))
+    found = re.findall(r'(?:"([^"\n]+)" in )?docs/([\w/-]+\.md)(?:#([\w-]+))?', "\n".join(texts))
     assert len(found) > 10
-    for heading, page in found:
-        assert f"# {heading}" in (DOCS / page).read_text()
+    for heading, page, anchor in found:
+        assert f"# {heading}" in read(page)
+        assert not anchor or f'id="{anchor}"' in manual.render(DOCS / page)
 
 
 def test_every_value_of_a_setting_is_valid() -> None:
@@ -100,7 +101,8 @@ def test_the_readme_suite_gives_the_calculated_speedups(tmp_path: Path) -> None:
     (suite,) = blocks(README, "toml")
     path = tmp_path / "hosts.toml"
     path.write_text(suite)
-    table = paxoscope.run(path, out=tmp_path / "results").table()
+    slow_links = dict(re.findall(r"--set (\w+)=([\w-]+)", README))
+    table = paxoscope.run(path, out=tmp_path / "results", **slow_links).table()
     assert list(table["vs_protocol"].dropna()) == pytest.approx([2, 4], rel=0.1)
 
 
@@ -123,7 +125,7 @@ def test_every_package_is_listed() -> None:
 
 
 @pytest.mark.system
-@pytest.mark.parametrize("page", ["internals/architecture.md", "internals/additions.md"])
+@pytest.mark.parametrize("page", ["internals/architecture.md", "internals/checklists.md"])
 def test_every_name_in_the_architecture_is_in_the_code(page: str) -> None:
     folders = ("actors", "experiments", "dashboards", "paxoscope", "tests", "docs/generator")
     files = [each for folder in folders for each in (ROOT / folder).rglob("*.py")]
@@ -162,7 +164,7 @@ def _documented_messages() -> list[tuple[str, str, int, int]]:
     """Return protocol, `accept_to`, n and count for each cell in the table of messages."""
     return [
         (protocol, row[1], n, int(count))
-        for row in rows(section(MESSAGE_COUNTS_PAGE, "Messages on the network"))
+        for row in rows(section(DETAILS_PAGE, "Messages on the network"))
         for protocol in row[0].split(", ")
         for n, count in zip((3, 5, 7, 9), row[3:], strict=True)
     ]
@@ -200,7 +202,7 @@ def test_the_documented_messages_per_request_are_correct(
 def test_every_rule_of_figure_2_leads_to_a_member_of_a_class() -> None:
     source = "\n".join(each.read_text() for each in (ROOT / "actors/protocols").rglob("*.py"))
     bodies = dict(re.findall(r"^class (\w+)(.*?)(?=^class |\Z)", source, re.MULTILINE | re.DOTALL))
-    members = re.findall(r"`(\w+)\.(\w+)`", section(RAFT_PAGE, "Where each rule is"))
+    members = re.findall(r"`(\w+)\.(\w+)`", section(DETAILS_PAGE, "Where each rule is"))
     assert len(members) > 20
     assert [
         (c, m)
@@ -211,10 +213,10 @@ def test_every_rule_of_figure_2_leads_to_a_member_of_a_class() -> None:
 
 def test_the_deliberate_bugs_are_named_and_counted_correctly() -> None:
     of_raft = [each.name for each in MUTANTS if each.faulty.__module__.endswith(".raft")]
-    assert {*names(section(RAFT_PAGE, "Deliberate bugs"))} <= {*of_raft}
-    assert f" {len(of_raft)} bugs" in RAFT_PAGE
+    assert {*names(section(DETAILS_PAGE, "Deliberate bugs"))} <= {*of_raft}
+    assert f" {len(of_raft)} bugs" in DETAILS_PAGE
     counts = rf"has {len(MUTANTS)}\sdeliberate bugs, of which {len(of_raft)} "
-    assert re.search(counts, read("internals/checker.md"))
+    assert re.search(counts, read("guides/checker.md"))
 
 
 def test_every_crash_model_is_explained() -> None:
@@ -262,7 +264,7 @@ def test_every_claim_is_listed() -> None:
 
 
 def test_every_verdict_on_a_point_is_explained() -> None:
-    assert names(read("reference/compare.md")) == list(VERDICTS)
+    assert names(section(read("reference/table.md"), "Verdicts")) == list(VERDICTS)
 
 
 def test_every_main_measure_is_named() -> None:
@@ -276,7 +278,7 @@ def test_every_main_measure_is_named() -> None:
 def test_every_metric_is_listed_with_its_labels() -> None:
     listed = {
         row[0].strip("`"): re.findall(r"`(\w+)`", row[1])
-        for row in rows(section(read("internals/result-files.md"), "Metrics"))
+        for row in rows(section(read("reference/cluster.md"), "Metrics"))
     }
     assert listed == {f"ray_{name}": list(metric.labels) for name, metric in METRICS.items()}
 
@@ -286,7 +288,7 @@ def test_every_metric_is_listed_with_its_labels() -> None:
 
 def test_every_page_of_the_dashboard_is_listed() -> None:
     listed = {
-        row[1].strip("`"): row[0] for row in rows(section(read("reference/dashboard.md"), "Pages"))
+        row[1].strip("`"): row[0] for row in rows(section(read("guides/dashboard.md"), "Pages"))
     }
     assert listed == {path: page.title for path, page in server.PAGES.items()}
 
@@ -297,7 +299,7 @@ def test_the_examples_for_notebooks_run(tmp_path: Path, monkeypatch: pytest.Monk
     monkeypatch.chdir(tmp_path)
     notebook = types.ModuleType("notebook")
     short = 'case="100 Mbit/s hosts", warmup_s=0.1, duration_s=0.3, network_delay_ms=5'
-    for cell in blocks(read("guides/python.md").partition("## Use results in tests")[0], "python"):
+    for cell in blocks(section(read("guides/results.md"), "Use Python or a notebook"), "python"):
         exec(cell.replace('"demo"', f'"demo", {short}'), notebook.__dict__)  # noqa: S102 - our own text.
     names = notebook.__dict__
     assert {*names["results"].points["clients"]} == {1, 4, 16, 64}
@@ -318,7 +320,7 @@ def test_no_example_for_users_imports_an_internal_module(page: Path) -> None:
 
 def test_the_example_service_counts_its_commands() -> None:
     module = types.ModuleType("counter")
-    exec(*blocks(read("guides/service.md"), "python"), module.__dict__)  # noqa: S102 - our own text.
+    exec(example("Write a service"), module.__dict__)  # noqa: S102 - our own text.
     kind: ServiceDefinition = module.SERVICE
     service: Service = kind.service()
     first = list(service.execute(ByteStringArray.from_bytes_list([b"a", b"b"])).values())

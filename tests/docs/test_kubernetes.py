@@ -139,7 +139,7 @@ def test_the_results_of_the_job_and_of_later_jobs_outlive_the_head() -> None:
     written = re.findall(r"--out (\S+)", (FOLDER / "rayjob.yaml").read_text())
     for folder in (*written, DEFAULT_PARENT.replace("~", home)):
         assert Path(folder).is_relative_to(mount["mountPath"])
-    (fetched,) = re.findall(r"kubectl cp \$HEAD:(\S+)", read("guides/kubernetes.md"))
+    (fetched,) = re.findall(r"kubectl cp \$HEAD:(\S+)", read("guides/cluster.md"))
     assert Path(home, fetched) == Path(written[0])
 
 
@@ -200,6 +200,6 @@ def test_no_two_pods_share_a_machine_not_even_with_the_head() -> None:
 
 def test_the_whole_log_of_the_job_is_shown() -> None:
     """With a selector, kubectl shows only the last 10 lines by default."""
-    commands = re.findall(r"kubectl logs .*--selector.*", read("guides/kubernetes.md"))
+    commands = re.findall(r"kubectl logs .*--selector.*", read("guides/cluster.md"))
     assert commands
     assert all("--tail=-1" in command.split() for command in commands)

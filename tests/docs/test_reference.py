@@ -3,15 +3,7 @@
 from docs.generator import results, setting_columns
 from docs.generator.pages import FOLDER, pages
 
-BY_HAND = {
-    "cluster.md",
-    "compare.md",
-    "dashboard.md",
-    "faults.md",
-    "playground.md",
-    "sweeps.md",
-    "table.md",
-}
+BY_HAND = {"cluster.md", "platforms.md", "public.md", "sweeps.md", "table.md"}
 
 
 def test_the_reference_is_up_to_date() -> None:

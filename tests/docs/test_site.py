@@ -1,5 +1,6 @@
 """The manual as a web site: it builds, needs no network, and its search finds the right page."""
 
+import re
 import shutil
 import subprocess
 import sys
@@ -9,7 +10,7 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import Browser, Page, expect
 
-from tests.docs.pages import DOCS, ROOT
+from tests.docs.pages import DOCS, ROOT, read, section
 
 TIMEOUT_MS = 60_000
 
@@ -50,29 +51,37 @@ def open_first_hit(page: Page, words: str) -> None:
 
 
 @pytest.mark.long
+def test_the_navigation_has_only_the_pages_for_the_main_uses(page: Page) -> None:
+    listed = re.findall(r"^- \[(.+?)\]", section(read("index.md"), "Use Paxoscope"), re.MULTILINE)
+    expect(page.locator(".sidebar-tree a")).to_have_text(listed)
+
+
+@pytest.mark.long
 def test_a_search_for_failover_finds_its_guide_with_a_command(page: Page) -> None:
     open_first_hit(page, "failover")
-    assert "/docs/guides/failover.html" in page.url
+    assert "/docs/guides/faults.html" in page.url
     expect(page.locator(".highlight-sh").first).to_contain_text("paxoscope run")
 
 
 QUESTIONS = {
-    "how do I crash the leader": "guides/failover",
-    "what does limited_by mean": "explanations/limits",
+    "how do I crash the leader": "guides/faults",
+    "what does limited_by mean": "guides/results",
     "how do I use my own cluster": "guides/cluster",
-    "how do I add my own protocol": "guides/protocol",
+    "how do I add my own protocol": "guides/extend",
     "how do I export results to CSV": "guides/results",
-    "how do I simulate a network partition": "guides/failover",
-    "how do I benchmark etcd": "guides/real-system",
-    "how do I get confidence intervals": "guides/suites.html#get-confidence-intervals",
-    "how do I install it": "start/install",
-    "how do I debug a violation": "guides/check",
-    "how do I reproduce a run exactly": "guides/suites",
-    "how do I compare Raft and Paxos across regions": "guides/regions",
-    "packet loss": "guides/hosts",
+    "how do I simulate a network partition": "guides/faults",
+    "how do I benchmark etcd": "guides/external-systems",
+    "how do I get confidence intervals": "guides/sweeps.html#get-confidence-intervals",
+    "how do I install it": "start/get-started",
+    "how do I debug a violation": "guides/checker",
+    "how do I reproduce a run exactly": "guides/sweeps",
+    "how do I compare Raft and Paxos across regions": (
+        "guides/sweeps.html#spread-hosts-over-regions"
+    ),
+    "packet loss": "guides/sweeps.html#add-jitter-and-packet-loss",
     "watch a running experiment live": "guides/dashboard.html#watch-a-running-sweep",
-    "resume interrupted run": "guides/suites.html#resume-a-sweep",
-    "change batch size": "guides/peaks.html#change-the-batch-size",
+    "resume interrupted run": "guides/sweeps.html#resume-a-sweep",
+    "change batch size": "guides/sweeps.html#change-the-batch-size",
     "dashboard remote server": "guides/dashboard.html#use-the-dashboard-on-a-remote-server",
 }
 
@@ -98,15 +107,15 @@ def test_a_search_for_a_name_finds_its_reference(page: Page, name: str, found: s
 
 
 @pytest.mark.system
-def test_a_link_to_a_missing_page_anchor_or_file_fails_the_build(tmp_path: Path) -> None:
+def test_a_broken_link_or_an_unlisted_page_fails_the_build(tmp_path: Path) -> None:
     shutil.copytree(DOCS / "site", tmp_path / "docs" / "site")
     shutil.copy(DOCS / "conf.py", tmp_path / "docs")
     (tmp_path / "README.md").write_text("# Title\n")
-    contents = "# All pages\n\n## Project\n\n- [a](../README.md)\n- [b](contents.md)\n"
-    (tmp_path / "docs" / "contents.md").write_text(contents)
+    (tmp_path / "docs" / "unlisted.md").write_text("# Unlisted\n")
+    navigation = "## Use\n\n- [a](../README.md)"
     links = "[a](lost.md) [b](../README.md#gone) [c](../absent.py) [d](../README.md#title)"
-    (tmp_path / "docs" / "index.md").write_text(f"# Manual\n\n{links}\n")
+    (tmp_path / "docs" / "index.md").write_text(f"# Manual\n\n{navigation}\n\n## More\n\n{links}\n")
     ended = build(tmp_path, tmp_path / "build", "dummy")
     assert ended.returncode == 1
-    assert len(ended.stderr.splitlines()) == 3
-    assert all(name in ended.stderr for name in ("lost", "gone", "absent"))
+    assert len(ended.stderr.splitlines()) == 4
+    assert all(name in ended.stderr for name in ("lost", "gone", "absent", "unlisted"))

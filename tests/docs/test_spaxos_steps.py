@@ -2,15 +2,13 @@
 
 import re
 from operator import attrgetter
-from pathlib import Path
 
 from actors.protocols.spaxos import steps
-
-PAGE = Path(__file__).parents[2] / "docs" / "internals" / "dissemination.md"
+from tests.docs.pages import read, section
 
 
 def test_the_pseudocode_the_table_and_the_file_have_the_same_steps():
-    text = PAGE.read_text(encoding="utf-8")
+    text = section(read("internals/protocols.md"), "The algorithm of S-Paxos")
     table = re.findall(r"^\| (\d) [^|]+\| `([\w.]+)` \|$", text, re.MULTILINE)
     methods = [attrgetter(name)(steps) for _, name in table]
 

@@ -134,7 +134,7 @@ def test_the_throughput_with_one_broken_link_at_saturation(tmp_path: Path):
 
 
 def test_only_helped_elections_end_a_constrained_election(tmp_path: Path):
-    (stated_s,) = re.findall(r"clients wait for ([\d.]+) s", unwrapped("explanations/raft.md"))
+    (stated_s,) = re.findall(r"clients wait for ([\d.]+) s", unwrapped("explanations/protocols.md"))
     options = ["", "elections=helped"]
     settings = {"case": "constrained election", "protocol": "raft", "protocol_options": options}
     runs = paxoscope.run("partial_partitions", out=tmp_path, parallel=1, **settings).runs
@@ -144,7 +144,7 @@ def test_only_helped_elections_end_a_constrained_election(tmp_path: Path):
 
 
 def test_the_leaders_of_groups_after_restarts(tmp_path: Path):
-    page = section(read("explanations/groups.md"), "Transfer of leadership")
+    page = section(read("internals/log.md"), "Transfer of leadership")
     (suite := tmp_path / "restarts.toml").write_text(*blocks(page, "toml"))
     runs = paxoscope.run(suite, out=tmp_path / "out", parallel=1).runs.set_index("group_leaders")
     for name, groups, changes in rows(page):

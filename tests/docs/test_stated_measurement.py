@@ -2,17 +2,15 @@
 
 import re
 
-import pytest
-
 from experiments.reproduction.paper_rules import ratios_by_hosts
 from experiments.reproduction.real_hosts.peak_table import peak_rows
 from experiments.reproduction.real_hosts.stored import built_in_measurement
 from experiments.schema.phases import PHASES
 from experiments.suite.measured_suites import LINKS, REPLICAS, UNLOADED
-from experiments.text.numbers import spelled_out_times
-from tests.docs.pages import blocks, read, rows, section
+from tests.docs.pages import read, rows, section
 
 BUILT_IN = built_in_measurement()
+AT_LIGHT_LOAD = BUILT_IN.points[UNLOADED].query("replicas == 3 and accept_to == 'leader'")
 ON_PEAKS = section(read("explanations/findings.md"), "On emulated hosts")
 ON_LATENCY = section(
     read("internals/measurement.md"), "Why S-Paxos adds more than a third to the latency"
@@ -29,24 +27,25 @@ def test_the_findings_have_its_peaks_and_ratios() -> None:
 
 
 def test_the_manual_has_its_latency_breakdown() -> None:
-    points = BUILT_IN.points[UNLOADED].query("replicas == 3 and accept_to == 'leader'")
     stated = {label: cells[:2] for label, *cells in rows(ON_LATENCY)}
     for phase in PHASES:
-        assert stated[phase.label] == [f"{ms:.2f}" for ms in points[phase.column]]
+        assert stated[phase.label] == [f"{ms:.2f}" for ms in AT_LIGHT_LOAD[phase.column]]
 
 
-@pytest.mark.parametrize("page", ["../README.md", "explanations/findings.md"])
-def test_the_headline_has_its_ratios_for_links_and_for_cpus(page: str) -> None:
+def test_its_gains_are_within_the_ranges_of_the_readme() -> None:
     most_hosts = BUILT_IN.hardware.hosts_apart_max  # The most that both suites have.
-    ratios = (ratios_by_hosts(BUILT_IN.points, suite)[most_hosts] for suite in (LINKS, REPLICAS))
-    stated = re.findall(r"(?:at least )?\d\.\d times", read(page))[:2]
-    assert sorted(stated) == sorted(
-        spelled_out_times(ratio._replace(low=ratio.value, high=ratio.value)) for ratio in ratios
-    )
+    for suite, (low, high) in zip((REPLICAS, LINKS), ranges_of("The gain"), strict=True):
+        assert low <= round(ratios_by_hosts(BUILT_IN.points, suite)[most_hosts].value, 1) <= high
 
 
-def test_the_headline_has_the_simulated_gain_and_price_of_the_findings() -> None:
-    (answer,) = blocks(section(read("explanations/findings.md"), "At equal load"), "text")
-    gain, price = re.findall(r"([\d.]+)\N{MULTIPLICATION SIGN}", answer)
-    stated = re.findall(r"([\d.]+) times", section(read("../README.md"), "Headline result"))
-    assert stated[-2:] == [price, gain]
+def test_its_price_is_within_the_range_of_the_readme() -> None:
+    jpaxos_ms, spaxos_ms = AT_LIGHT_LOAD["latency_ms_mean"]
+    ((low, high),) = ranges_of("The price")
+    assert low <= round(spaxos_ms / jpaxos_ms, 1) <= high
+
+
+def ranges_of(label: str) -> list[tuple[float, float]]:
+    """Return the ranges in the README's list item with this label."""
+    (item,) = re.findall(rf"^- \*\*{label}:.*(?:\n  .*)*", read("../README.md"), re.MULTILINE)
+    ends = re.findall(r"(\d+\.\d)\N{EN DASH}(\d+\.\d)", item)
+    return [(float(low), float(high)) for low, high in ends]

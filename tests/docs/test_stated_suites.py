@@ -19,7 +19,7 @@ def runs_of(suite_text: str, folder: Path) -> pd.DataFrame:
 
 @pytest.mark.long
 def test_the_latencies_of_mencius_under_faults(tmp_path: Path) -> None:
-    page = section(read("internals/mencius.md"), "What it gains and costs")
+    page = section(read("internals/protocols.md"), "What it gains and costs")
     runs = runs_of(*blocks(page, "toml"), tmp_path).set_index(["case", "protocol"])
     for case, (_, *cells) in zip(("healthy", "slow", "cut", "crash"), rows(page), strict=True):
         for protocol, cell in zip(("jpaxos", "spaxos", "mencius"), cells, strict=True):

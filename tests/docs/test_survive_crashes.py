@@ -1,4 +1,4 @@
-"""The protocol of docs/guides/survive-crashes.md survives faults, and mistakes in it are found."""
+"""The chain of docs/guides/extend.md survives faults, and mistakes in it are found."""
 
 import sys
 from collections.abc import Iterator
@@ -13,10 +13,10 @@ from actors.protocols.registry import PROTOCOLS
 from experiments.cli.app import app
 from experiments.extras.checking import message_counts
 from experiments.extras.checking.seeds import scenario_of
-from tests.docs.pages import blocks, read, rows, section
+from tests.docs.pages import example, read, rows, section
 
-PAGE = read("guides/survive-crashes.md")
-(EXAMPLE,) = blocks(PAGE, "python")
+PAGE = read("guides/extend.md")
+EXAMPLE = example("Make a protocol survive crashes")
 FILE = Path("chain.py")
 
 

@@ -1,4 +1,4 @@
-"""The protocol of docs/guides/take-turns.md has no leader, and nothing pretends that it has one."""
+"""The leaderless protocol of docs/guides/extend.md works, and nothing gives it a leader."""
 
 import pytest
 
@@ -7,10 +7,10 @@ from actors.protocols.config import WorkloadConfig
 from actors.simulation.system import System
 from experiments.extras.checking import message_counts
 from experiments.extras.teaching.playground import play, read_script
-from tests.docs.pages import blocks, read
+from tests.docs.pages import example
 from tests.support.own_protocols import load
 
-(EXAMPLE,) = blocks(read("guides/take-turns.md"), "python")
+EXAMPLE = example("Write a leaderless protocol")
 NAME = "turns"
 
 

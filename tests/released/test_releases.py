@@ -1,4 +1,4 @@
-"""The two promises of docs/explanations/public.md.
+"""The two promises of docs/reference/public.md.
 
 `program` holds programs that follow the manual of 1.2, and `check.sh`, which runs them on the
 stored results in this folder. `further` holds the scripts for the results that `check.sh` omits.

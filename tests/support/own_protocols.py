@@ -5,7 +5,7 @@ import pytest
 from actors.plugins.extensions import importing_users_code
 from actors.protocols.registry import PROTOCOLS, Protocol
 from actors.services.registry import SERVICES
-from tests.docs.pages import blocks, read
+from tests.docs import pages
 
 
 def load(monkeypatch: pytest.MonkeyPatch, name: str, source: str) -> Protocol:
@@ -24,4 +24,4 @@ def imported(name: str) -> str:
 
 def example() -> str:
     """Return the source of the example protocol in the manual."""
-    return blocks(read("guides/protocol.md"), "python")[0]
+    return pages.example("Add a protocol")

@@ -3,7 +3,7 @@
 import re
 from pathlib import Path
 
-PAGE = Path(__file__).parents[2] / "docs" / "guides" / "own-system.md"
+PAGE = Path(__file__).parents[2] / "docs" / "guides" / "external-systems.md"
 
 
 def write_files(folder: Path) -> None:

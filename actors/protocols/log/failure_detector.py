@@ -6,7 +6,7 @@
 - It starts its own next view only if a phase 1 quorum has lost the leader, like PreVote in Raft,
   and if it is connected to a phase 2 quorum.
 
-docs/internals/failure-detection.md shows that no broken link replaces a leader that can
+docs/internals/log.md shows that no broken link replaces a leader that can
 decide, and that one that cannot is replaced.
 """
 

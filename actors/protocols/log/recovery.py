@@ -1,6 +1,6 @@
 """Recovery of a replica that has restarted without its votes (`crash_model = "epoch"`).
 
-The rules follow EpochSS in JPaxos. docs/internals/recovery.md explains why they are safe.
+The rules follow EpochSS in JPaxos. docs/internals/log.md#crash-recovery explains why they are safe.
 
 - Each start of a replica has an incarnation number, which it stores before it sends anything.
   Promises carry the numbers that their sender knows. A candidate ignores promises of former

@@ -1,5 +1,5 @@
 # A head for clients and up to three hosts, which run the suite `demo`: kubectl apply -f rayjob.yaml
-# Replace REGISTRY in all places. docs/guides/kubernetes.md explains the rest.
+# Replace REGISTRY in all places. docs/guides/cluster.md#run-on-kubernetes explains the rest.
 apiVersion: ray.io/v1
 kind: RayJob
 metadata:

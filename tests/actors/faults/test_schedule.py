@@ -27,7 +27,7 @@ from actors.protocols.speeds import RESOURCES, Slowdown
 from actors.protocols.types import NodeId
 from tests.support.fault_schedules import problems
 
-PAGE = (Path(__file__).parents[3] / "docs" / "reference" / "faults.md").read_text()
+PAGE = (Path(__file__).parents[3] / "docs" / "guides" / "faults.md").read_text()
 WINDOW_S = 10.0
 
 

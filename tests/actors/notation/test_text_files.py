@@ -35,7 +35,7 @@ def sparse(path: Path, size_bytes: int) -> Path:
 
 @pytest.mark.parametrize("limit", LIMITS, ids=[limit.kind for limit in LIMITS])
 def test_the_manual_states_each_limit(limit: SizeLimit) -> None:
-    page = Path(__file__).parents[3] / "docs" / "internals" / "input-files.md"
+    page = Path(__file__).parents[3] / "docs" / "reference" / "public.md"
     assert f"| {limit.kind} | {limit} |" in page.read_text("utf-8")
 
 

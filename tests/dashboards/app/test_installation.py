@@ -17,6 +17,7 @@ import paxoscope
 from dashboards.app import manual
 from dashboards.app.server import PAGES
 from tests.dashboards.app.browsing import TRACES
+from tests.docs.pages import example
 from tests.support.command import Command
 from tests.support.pages.dashboard_server import with_token
 
@@ -158,14 +159,13 @@ def test_mypy_accepts_programs_that_use_the_wheel_and_finds_their_mistakes(home:
     folder.mkdir()
     right = f"import paxoscope.protocol\n{SCRIPT}"
     (folder / "script.py").write_text(right + "\n".join(MISTAKES))
-    pages = {
-        "add_a_protocol": "protocol.md",
-        "survive_crashes": "survive-crashes.md",
-        "take_turns": "take-turns.md",
+    headings = {
+        "add_a_protocol": "Add a protocol",
+        "survive_crashes": "Make a protocol survive crashes",
+        "take_turns": "Write a leaderless protocol",
     }
-    for name, file in pages.items():
-        page = (ROOT / "docs" / "guides" / file).read_text()
-        (folder / f"{name}.py").write_text(page.split("```python\n")[1].partition("```")[0])
+    for name, heading in headings.items():
+        (folder / f"{name}.py").write_text(example(heading))
     python = f"--python-executable={home}/new/bin/python"
     checked = subprocess.run(
         [sys.executable, "-m", "mypy", "--strict", python, "."],

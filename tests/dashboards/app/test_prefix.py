@@ -80,7 +80,7 @@ def test_a_reader_uses_the_dashboard_through_a_proxy(page: Page, port: int, stri
 
         page.goto(f"{proxy.address}/manual")
         page.get_by_role("navigation").get_by_role("link", name="Contents").click()
-        page.wait_for_url(f"{proxy.address}/manual/docs/contents.md")
+        page.wait_for_url(f"{proxy.address}/manual/docs/index.md")
     assert (proxy.strays, errors) == ([], [])
 
 

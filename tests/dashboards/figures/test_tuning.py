@@ -196,7 +196,7 @@ def test_the_name_of_a_case_cannot_become_markup(cases: pd.DataFrame) -> None:
 
 
 def test_reads_after_a_search_are_drawn_at_the_lowest_load_of_each_curve() -> None:
-    """These are loads below the peaks, which bars used to leave out until none was left."""
+    """These are loads below the peaks, so bars that left those out would be empty."""
     runs = runs_of(clients=(3, 5, 260), repeats=1).assign(tuned="clients", read_ms_p50=1.0)
     runs = runs[(runs["clients"] != 3) | (runs["protocol"] == "jpaxos")]
     roles = runs["clients"].map({3: BELOW, 5: BELOW, 260: AT})

@@ -102,7 +102,7 @@ def test_a_divergence_is_announced_when_a_second_value_is_learned() -> None:
 
 @pytest.mark.parametrize("each", LESSONS, ids=lambda each: each.name)
 def test_no_caption_counts_other_votes_than_the_picture(each: Lesson) -> None:
-    """A leader that was cut off with 2 votes used to have the caption "1 of 5 votes"."""
+    """That includes a leader that is cut off while it collects votes."""
     for protocol in protocols(each):
         a_play = lesson(each.key, protocol)
         for at, text in (*a_play["story"], *a_play["updates"]):
@@ -113,7 +113,7 @@ def test_no_caption_counts_other_votes_than_the_picture(each: Lesson) -> None:
 
 
 def test_a_caption_that_outlives_its_state_is_found() -> None:
-    """The sentence that host 2 has the higher ballot used to stay while host 1 had it."""
+    """Without updates, a caption gives host 2 the higher ballot while host 1 has it."""
     assert [*false_claims({**lesson("candidates"), "updates": []})]
 
 
@@ -148,7 +148,6 @@ def test_work_goes_on_after_two_of_five_crashes_and_stops_after_the_third() -> N
 
 @pytest.mark.parametrize("hosts", [3, 5, 7])
 def test_one_crash_too_many_stalls_any_number_of_hosts(hosts: int) -> None:
-    """Three hosts used to be an error. A leader was replaced without a reason."""
     a_play = lesson("majority", hosts=str(hosts))
     *tolerated, last = fault_ms(a_play, "kill")
     assert len(tolerated) == hosts // 2
@@ -356,7 +355,7 @@ def test_the_crash_of_an_idle_owner_stalls_all_hosts_of_mencius_until_it_is_revo
 
 
 def test_a_restarted_leader_does_not_take_the_lead_back() -> None:
-    """It used to, after 4 ms, and readers took that for a rule."""
+    """If it did, readers would take that for a rule of Paxos."""
     for protocol in ("jpaxos", "spaxos"):
         a_play = lesson("3", protocol)
         (restart,) = fault_ms(a_play, "restart")

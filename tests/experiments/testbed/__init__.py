@@ -23,7 +23,7 @@ def output(*command: str) -> str:
 
 
 def set_link(network: Network, host: str, state: str) -> None:
-    """Cut the link of a host ("down"), or restore it ("up"), as docs/guides/testbed.md says."""
+    """Cut the link of a host ("down"), or restore it ("up"), as the manual says."""
     output("ip", "-netns", f"{network.name}.switch", "link", "set", "dev", host, state)
 
 

@@ -337,7 +337,7 @@ def test_the_paper_is_reproduced_with_the_commands_of_the_guide(
     laptop: Laptop, options: str, claim: str
 ) -> None:
     """The cluster is then started again, without workers, so that a sweep has to ask for them."""
-    of_machines, of_paper, *_ = blocks(GUIDE, "console")
+    of_machines, of_paper, *_ = blocks(section(GUIDE, "Measure your machines"), "console")
     (up, _), (submit, fetch, down) = of_machines.splitlines(), of_paper.splitlines()
     head = laptop.hosts.address("host-0")
     laptop.run(up)
@@ -375,8 +375,8 @@ def test_the_paper_is_reproduced_with_the_commands_of_the_guide(
 @pytest.mark.release
 @pytest.mark.timeout(REPRODUCTION_S)
 @pytest.mark.parametrize("hosts", [4], indirect=True)
-def test_the_commands_of_the_readme_measure_the_machines(laptop: Laptop) -> None:
-    (commands,) = (each for each in blocks(read("../README.md"), "console") if "ray up" in each)
+def test_the_commands_of_the_guide_measure_the_machines(laptop: Laptop) -> None:
+    commands, *_ = blocks(section(GUIDE, "Measure your machines"), "console")
     up, submit = commands.splitlines()
     laptop.run(up)
     output = laptop.run(submit, timeout_s=REPRODUCTION_S)

@@ -57,7 +57,7 @@ TUTORIAL = Exercise(
     ),
     ("none", "none", "network", "crash"),
 )
-"""The protocol of docs/guides/protocol.md. It works as long as nothing fails."""
+"""The protocol of docs/guides/extend.md#add-a-protocol. It works as long as nothing fails."""
 
 EXERCISES = (
     Exercise(

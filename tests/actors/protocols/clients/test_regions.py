@@ -140,7 +140,7 @@ def test_a_table_may_name_a_region_like_a_preset() -> None:
     assert normal_form("aws-2020: tokyo 20") == "aws-2020: tokyo 20"
 
 
-@pytest.mark.parametrize("page", ["guides/regions.md", "reference/settings.md"])
+@pytest.mark.parametrize("page", ["guides/sweeps.md", "reference/settings.md"])
 @pytest.mark.parametrize("preset", TABLES)
 def test_the_manual_lists_the_regions_of_each_preset(preset: str, page: str) -> None:
     text = (Path(__file__).parents[4] / "docs" / page).read_text()

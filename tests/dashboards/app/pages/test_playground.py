@@ -75,7 +75,6 @@ def test_a_fault_of_a_lesson_stays_removed_in_its_link(site: Site) -> None:
 
 @pytest.mark.long
 def test_a_crashed_host_stays_down_and_the_play_goes_on(site: Site) -> None:
-    """It used to stop, and to restart the host at the end."""
     page = open_page(site, lesson="4", clients="1", duration_ms="500", t="490")
     page.locator(".stage").last.get_by_role("button", name="host 0, leader").click()
     page.get_by_role("button", name="Crash host 0").click()
@@ -160,7 +159,7 @@ def test_a_minority_waits_for_votes_and_the_page_says_why(site: Site) -> None:
 
 @pytest.mark.long
 def test_a_lesson_keeps_its_point_with_fewer_hosts(site: Site) -> None:
-    """Its faults named hosts that no longer existed."""
+    """Its faults must name only hosts that exist."""
     page = site.open("/playground", lesson="majority", t="60")
     wait_for_whole_play(page)
     page.get_by_role("button", name="Settings").click()
@@ -237,7 +236,7 @@ def test_the_projector_shows_only_the_hosts_and_their_story(site: Site) -> None:
 
 @pytest.mark.long
 def test_a_phone_shows_a_host_and_its_votes_at_once(site: Site) -> None:
-    """A long question used to push them off the screen."""
+    """A long question must not push them off the screen."""
     site.page.set_viewport_size({"width": 390, "height": 800})
     page = site.open("/playground", lesson="majority", t="60")
     expect(page.get_by_text("replicas agree")).to_be_attached()  # The whole play is here.
@@ -302,7 +301,6 @@ def test_an_election_names_its_ballot_or_term(site: Site, protocol: str, facts: 
 
 @pytest.mark.long
 def test_the_queue_of_a_host_is_not_wider_than_the_host(site: Site) -> None:
-    """It used to touch the border."""
     page = open_page(site, lesson="2", hosts="7", clients="48", request_bytes="4000", t="60")
     for host in page.locator(".stage").last.locator(".host").all():
         queue, box = (host.locator(each).first.bounding_box() for each in (".note", ".box"))

@@ -69,7 +69,7 @@ def test_the_formulas_match_the_literature(
 
 
 def test_network_messages_exclude_self_deliveries_and_the_leaders_vote() -> None:
-    """The numbers of the table in docs/internals/message-counts.md, at n = 5."""
+    """The numbers of the table in docs/internals/protocols.md#messages-per-request, at n = 5."""
     counts = message_counts.count_all(("multipaxos", "pigpaxos", "mandator", "spaxos"), [5])
     assert [row.network_messages for row in counts] == [22, 10, 10, 31, 23, 46, 38]
 

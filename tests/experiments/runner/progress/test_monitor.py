@@ -276,7 +276,7 @@ def test_every_metric_comes_from_a_run_under_load() -> None:
 
 
 def test_a_run_has_67_time_series_and_5_more_for_each_host() -> None:
-    """docs/internals/result-files.md states these numbers, which a database stores per run."""
+    """docs/reference/cluster.md#metrics states these numbers, which a database stores per run."""
     assert sum(map(len, sampled(1e-3).values())) == 67 + 5
 
 
