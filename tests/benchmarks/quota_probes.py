@@ -67,7 +67,7 @@ def _messages() -> None:
 
 def _arrays() -> None:
     """Like a host, also touch much code, which a cold cache slows more than a tight loop."""
-    for _ in range(4):
+    for _ in range(2):
         messages = [_decode(_encode(_Message(number, number, b""))) for number in range(40)]
         clients = np.array([message.client for message in messages], np.uint32)
         both = np.concatenate([clients, np.frombuffer(clients.tobytes(), np.uint32)])
