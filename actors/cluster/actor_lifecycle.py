@@ -8,6 +8,7 @@ the same Ray node in a new process, restores what it had stored there, and has a
 """
 
 import asyncio
+import math
 import secrets
 import signal
 import time
@@ -75,6 +76,8 @@ class ActorLifecycle:
         """Where each actor runs. Its keys are added in one step, so another thread may copy it."""
         self.core_conditions: list[CoreConditions] = []
         """The conditions on each host node whose soft quotas have ended."""
+        self.usual_probe_ms = math.nan
+        """The time of the work probe by which the hosts pay their soft quotas, if they have any."""
         self._config = config
         self._sweep = placement.sweep
         self._run_id = run_id
@@ -94,6 +97,8 @@ class ActorLifecycle:
         """Place, create and connect all actors, and start the hosts. Raise ClusterError."""
         everyone = addresses(self._config)
         await self._place(everyone)
+        if nodes := self._nodes_with_quotas():
+            self.usual_probe_ms = await self._agents.usual_probe_ms(nodes)
         await self.create(everyone)
         timeout_s = _start_timeout_s(everyone)
         endpoints = self._endpoints(everyone)
@@ -180,7 +185,8 @@ class ActorLifecycle:
         needs_directory = has_limits or self._config.crash_model != "crash_stop"
         if needs_directory and address.role != "client_actor":
             directory = await self._agents.call(ray_node, NodeAgent.run_directory, self._run_id)
-        return address.number, self._config, self._secret, directory, self._run_id
+        arguments = address.number, self._config, self._secret, directory, self._run_id
+        return *arguments, self.usual_probe_ms
 
     async def join_run(self, addresses: Collection[NodeId], ago_s: float) -> None:
         """Have restarted actors rejoin a run that began `ago_s` seconds ago."""

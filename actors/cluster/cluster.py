@@ -214,7 +214,7 @@ class Cluster:
             machines=len({before.machine for before, _ in cpu_of_actors}),
             background_cpu_share=background_cpu_share(cpu_of_run, self._cpu_of_harness()),
             cores_kept_awake=min((float(each.were_awake) for each in cores), default=math.nan),
-            speed_probe_ms=max((each.probe_ms for each in cores), default=math.nan),
+            usual_probe_ms=self._lifecycle.usual_probe_ms,
             operations=[results.operations for results in self._results.values()],
             window_start_s=self._postponed_start_s,
             unsent={client: results.unsent for client, results in clients if results.unsent},

@@ -59,6 +59,7 @@ from actors.runtime.shared_numbers import BUDGET_SUFFIX
 from actors.runtime.soft_quota import SoftQuota
 from actors.runtime.tracing.raw_trace import RawTrace
 from actors.runtime.tracing.sampling_tracer import SamplingTracer
+from actors.runtime.work_probe import probe_ms
 from actors.services.registry import SERVICES
 from actors.transport.clock import Clock
 from actors.transport.link_noise import LinkNoise
@@ -145,7 +146,11 @@ class NodeActor(RunActor, PeerActor):
         if not config.cores_per_host:
             self._pin_thread(operating_system.equal_threads())
         quota = SoftQuota(
-            config.soft_quota_cores, self._directory, self._me.number, config.dilation
+            config.soft_quota_cores,
+            self._directory,
+            self._me.number,
+            config.dilation,
+            speed=lambda: self._usual_probe_ms / probe_ms(),
         )
         self._clean_up.callback(quota.close)
         return quota

@@ -12,7 +12,9 @@ import shutil
 import signal
 import tempfile
 import time
+from collections.abc import Iterable
 from contextlib import ExitStack, suppress
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -26,9 +28,11 @@ from actors.cluster.actor_group import call_and_wait, failure_reason, kill_actor
 from actors.cluster.actor_pool import ActorKind
 from actors.cluster.errors import ClusterError
 from actors.cluster.ray_client import answer_of
+from actors.cluster.usual_speed import UsualSpeed
 from actors.runtime.shared_numbers import BUDGET_SUFFIX
 from actors.runtime.soft_quota import lift_quotas
 from actors.runtime.steady_cores import CoreConditions, SteadyCores
+from actors.runtime.work_probe import usual_probe_ms
 from actors.transport.remote_methods import ActorMethod, P, T, start_call
 
 PREFIX = "paxoscope-node-agent-"
@@ -69,8 +73,15 @@ class NodeAgent:
         folder.mkdir(exist_ok=True)
         return str(folder)
 
+    async def usual_probe_ms(self) -> float:
+        """Time the work probe on the hosts' kind of core. That takes a second."""
+        with ExitStack() as pinned:
+            pinned.callback(operating_system.pin_thread, operating_system.allowed_cores())
+            operating_system.pin_thread(operating_system.equal_threads())
+            return usual_probe_ms()
+
     async def steady_cores(self, *, shares_machine: bool) -> None:
-        """Keep the cores awake and measure their speed, until `lift_quotas` or the run's end."""
+        """Keep the cores awake, until `lift_quotas` or the run's end."""
         self._steady_cores = SteadyCores(shares_machine=shares_machine)
 
     async def lift_quotas(self) -> CoreConditions:
@@ -127,8 +138,9 @@ class NodeAgent:
 class NodeAgents:
     """The agents of one driver, by Ray node. They start when first called, and serve all runs."""
 
-    def __init__(self, sweep: str = "") -> None:
+    def __init__(self, sweep: str = "", usual_speed: UsualSpeed | None = None) -> None:
         self._sweep = sweep
+        self._usual_speed = usual_speed or UsualSpeed()
         self._actors: dict[str, Any] = {}  # Ray types its handles as Any.
 
     async def call(
@@ -143,6 +155,11 @@ class NodeAgents:
         except RayError as error:
             self.forget(node)  # The next run gets another one.
             raise ClusterError(f"node {node} has no node agent: {failure_reason(error)}") from error
+
+    async def usual_probe_ms(self, nodes: Iterable[str]) -> float:
+        """Return the time of the work probe by which hosts on these nodes pay their soft quotas."""
+        time_on = partial(self.call, method=NodeAgent.usual_probe_ms)
+        return await self._usual_speed.measure(nodes, time_on)
 
     def call_nowait(
         self, node: str, method: ActorMethod[P, T], *args: P.args, **kwargs: P.kwargs

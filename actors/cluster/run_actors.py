@@ -7,6 +7,7 @@ makes Ray actors of them.
 import asyncio
 import gc
 import logging
+import math
 import os
 import time
 from collections.abc import Collection, Mapping, Sequence
@@ -48,19 +49,20 @@ class RunActor:
     """An actor of a run: it is started, watched and measured, and may then serve another run.
 
     `directory` is the run's folder on this Ray node. An actor has one only if it stores records or
-    its host has limits. Its logs name the `run_id`.
+    its host has limits. Its logs name the `run_id`. A soft quota needs `usual_probe_ms`.
     """
 
     _role: Role
     _runner: SampledRunner
 
-    def __init__(
+    def __init__(  # noqa: PLR0917 - The pool passes one tuple to a new actor and to a reused one.
         self,
         number: int,
         config: WorkloadConfig,
         secret: bytes,
         directory: str | None = None,
         run_id: str = "",
+        usual_probe_ms: float = math.nan,
     ) -> None:
         _freeze_imports()
         SERVICE_THREADS.watch()  # Even without a quota: a later run may reuse the threads.
@@ -69,6 +71,7 @@ class RunActor:
             SERVICES.find(config.service)
         self._me = NodeId(self._role, number)
         self._run_id = run_id
+        self._usual_probe_ms = usual_probe_ms
         self._config = config
         self._secret = secret
         self._directory = Path(directory) if directory else None

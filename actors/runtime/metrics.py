@@ -82,8 +82,8 @@ class RunMetrics(NamedTuple):
     """The sampled milestones of each incarnation of each node, on one clock."""
     cores_kept_awake: float = math.nan
     """Under a soft quota: 1 if the hosts ran on equal cores that never slept, else 0."""
-    speed_probe_ms: float = math.nan
-    """Under a soft quota: the CPU time of a fixed loop on the slowest host node."""
+    usual_probe_ms: float = math.nan
+    """Under a soft quota: the time of the work probe at the speed that the quota is a share of."""
 
 
 def end_of_bin_s(time_s: float) -> float:

@@ -36,6 +36,7 @@ _GAUGES = (
 _COUNTS = (
     "quota_cpu_s", "quota_exhausted_s", "throttled_s", "machine_busy_s", "machine_idle_s",
     "core_wait_s", "interface_bytes_out", "interface_bytes_in", "quota_lost_s", "cpu_s",
+    "quota_used_s",
 )  # fmt: skip
 _MEASURED = (
     "quota_share", "throttled_share", "throttled_s", "ray_cores", "machine_share", "link_share",
@@ -183,7 +184,9 @@ def _usage_by_actor(config: RunConfig, counters: pd.DataFrame) -> pd.DataFrame:
     used_share = used_cores / nodes["quota_cores"]
     # A window may also include the burst of a soft quota.
     used_share = used_share.mask(is_soft & (used_share > 1), 1.0)
-    allowed_cores = np.fmax(nodes["quota_cores"], used_cores)  # A fault may change the quota.
+    # A fault may change the quota, and on a slow core the same work takes longer.
+    paid_cores = np.fmax(used_cores, sums["quota_used_s"] / real_s)
+    allowed_cores = np.fmax(nodes["quota_cores"], paid_cores)
     actor_count = nodes["host"].map(counters.groupby("host")["actor"].nunique())
     excess_cores = (actor_cores - allowed_cores - RAY_IDLE_CORES_MAX * actor_count).clip(lower=0.0)
     return nodes.assign(

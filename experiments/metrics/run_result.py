@@ -79,7 +79,7 @@ class RunResult(NamedTuple):
     layout: str = ""
     """The Ray nodes of unmodelled hosts and their client actors, as `Layout` formats them."""
     cores_kept_awake: float = math.nan
-    speed_probe_ms: float = math.nan
+    usual_probe_ms: float = math.nan
     """Both are nan without a soft quota; see `RunMetrics`."""
     link_capacity_rps: float = math.nan
     """The throughput that the surveyed links allow; nan if that is not known."""
@@ -149,7 +149,7 @@ def to_tables(measurements: RunMetrics, steady: StoppingRule | None = None) -> R
         frequent_error=measurements.frequent_error,
         evidence=evidence,
         cores_kept_awake=measurements.cores_kept_awake,
-        speed_probe_ms=measurements.speed_probe_ms,
+        usual_probe_ms=measurements.usual_probe_ms,
     )
 
 

@@ -6,11 +6,12 @@ module also checks that the machine or the cluster can execute the live runs.
 
 from collections.abc import Sequence
 from contextlib import ExitStack
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import cast
 
 from actors.cluster.external_systems.host_node import why_links_cannot_be_cut
 from actors.cluster.telemetry import LiveMetrics
+from actors.cluster.usual_speed import UsualSpeed
 from actors.faults import schedule
 from actors.runtime.cores import available_memory_bytes
 from actors.systems import registry
@@ -48,6 +49,7 @@ class Backends:
     floor: PlacementFloor | None = None
     sweep: str = ""
     """The name under which Ray lists the actors and tasks."""
+    usual_speed: UsualSpeed = field(default_factory=UsualSpeed)
 
     def __post_init__(self) -> None:
         self._backends: dict[bool, Backend] = {}
@@ -118,7 +120,14 @@ class Backends:
         from experiments.runner.on_ray.ray_backend import RayBackend  # noqa: PLC0415 - As above.
 
         cluster = find_cluster(self.address)
-        return RayBackend(cluster, self.telemetry, self.address_line, self.floor, self.sweep)
+        return RayBackend(
+            cluster,
+            self.telemetry,
+            self.address_line,
+            self.floor,
+            self.sweep,
+            usual_speed=self.usual_speed,
+        )
 
 
 def check_runs(runs: Sequence[RunSpec], address: str | None) -> None:

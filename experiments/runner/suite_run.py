@@ -179,6 +179,7 @@ class Command:
         """Count the missing runs of these suites, given by their folders, towards the progress."""
         for folder, suite in suites.items():
             with ResultsWriter(folder, suite) as results:
+                self._backends.usual_speed.resume(results.usual_probes_ms())
                 self._planned[folder] = first_stage(suite, results).forecast()
                 self._progress.resume(results, self._planned[folder], self._name_of(folder))
                 if self._planned[folder]:
@@ -208,6 +209,7 @@ class Command:
     ) -> None:
         """Run a plan to its end, on the backends that its runs name."""
         self._floor.note_runs(placed_runs_of(plan.suite, results))
+        self._backends.usual_speed.resume(results.usual_probes_ms())
         grid = plan.ready() if plan.is_fixed else None
         observers = [self._monitor, self._progress, self._display, *observers]
         with with_hint(partial(_resume_hint, plan.suite, results, self._resume_with, grid)):

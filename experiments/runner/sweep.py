@@ -245,6 +245,7 @@ def _measured_columns(config: RunConfig, measured: RunResult) -> dict[str, Any]:
             if key not in _FIELDS_STORED_AS_FILES
         },
         "outage": outage,
+        "speed_probe_ms": math.nan,  # Only a quota of CPU time had it.
         "replicas_behind": replicas_behind(measured_config, measured.tables),
     }
 

@@ -145,6 +145,7 @@ class Run(RunOrPoint):
     lost_core_share: float
     cores_kept_awake: float
     speed_probe_ms: float
+    usual_probe_ms: float
     unix_buffer_bytes: float
     congested_share: float
     client_link_share: float

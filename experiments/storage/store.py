@@ -531,6 +531,10 @@ class StoredRuns:
         """Return the number of Ray nodes that each run's hosts used, by run_id."""
         return self._column("nodes")
 
+    def usual_probes_ms(self) -> list[float]:
+        """Return each run's `usual_probe_ms`."""
+        return list(self._column("usual_probe_ms").values())
+
     def _column(self, key: str) -> dict[str, Any]:
         if not self._merged_table.num_rows:
             return {}

@@ -142,12 +142,12 @@ ABOUT_HARDWARE = {
         concerns=("throughput",),
     ),
     "changing-speed": Rule(
-        condition=f"Under a soft quota, `speed_probe_ms` differs by over {SPEED_GAP_SHARE_MAX:.0%} "
-        "between the protocols in one repeat of a point.",
+        condition="Under the soft quota of 1.2, `speed_probe_ms` differs by over "
+        f"{SPEED_GAP_SHARE_MAX:.0%} between the protocols in one repeat of a point.",
         finds=lambda runs: runs["speed_gap_share"] > SPEED_GAP_SHARE_MAX,
         message="The machine's speed changed by {speed_gap_share:.0%} between the protocols' "
         "runs, so their ratio may be off by that much",
-        manual_fix="Add repeats, or rerun into a new result folder on a quieter machine.",
+        manual_fix="Measure the sweep anew. Its soft quota then makes up for the machine's speed.",
         concerns=("throughput",),
     ),
 }

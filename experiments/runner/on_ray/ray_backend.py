@@ -28,6 +28,7 @@ from actors.cluster.null_actor import NULL_ACTORS
 from actors.cluster.placement import PlacementConfig
 from actors.cluster.round_trip import round_trip_s
 from actors.cluster.telemetry import LiveMetrics
+from actors.cluster.usual_speed import UsualSpeed
 from actors.faults.schedule import FaultError
 from actors.notation.formatting import counted
 from actors.protocols.config import DILATION_MAX
@@ -70,7 +71,8 @@ class RayBackend:
 
     `telemetry` receives live metrics of its runs. Backends that share an `address_line` print the
     addresses of a cluster only once. Backends that share a `floor` keep each other's placement.
-    Ray lists the actors and placement groups under the name `sweep`.
+    Ray lists the actors and placement groups under the name `sweep`. Soft quotas are shares of the
+    `usual_speed`.
     """
 
     def __init__(
@@ -80,6 +82,8 @@ class RayBackend:
         address_line: AddressLine | None = None,
         floor: PlacementFloor | None = None,
         sweep: str = "",
+        *,
+        usual_speed: UsualSpeed | None = None,
     ) -> None:
         self._connection = RayConnection(address)
         self._sweep = sweep
@@ -91,7 +95,8 @@ class RayBackend:
         self._telemetry = telemetry
         self._address_line = address_line or AddressLine(Terminal())
         self._nodes = SweepNodes(floor or PlacementFloor(), sweep, self._show_wait)
-        self._agents = NodeAgents(sweep)
+        self._usual_speed = usual_speed or UsualSpeed()
+        self._agents = NodeAgents(sweep, self._usual_speed)
         self._pool = ActorPool()
 
     def __enter__(self) -> Self:
@@ -241,7 +246,7 @@ class RayBackend:
 
     def _restart_ray(self) -> None:
         # The former actors died with Ray.
-        self._agents = NodeAgents(self._sweep)
+        self._agents = NodeAgents(self._sweep, self._usual_speed)
         self._pool = ActorPool()
         self._connection.renew()
 

@@ -15,6 +15,7 @@ class Actor:
     def __init__(self, folder: Path, host: int = 0, dilation: float = 1.0, clock=None) -> None:
         self.clock = clock or [100.0]
         self.cpu_s = 0.0
+        self.speed = 1.0
         self.service_cpu_s = 7.0  # From earlier runs of its process.
         self.while_asleep = lambda wakes_at: None
         self.quota = SoftQuota(
@@ -22,6 +23,7 @@ class Actor:
             folder,
             host,
             dilation,
+            speed=lambda: self.speed,
             now=lambda: self.clock[0],
             cpu_s=lambda: self.cpu_s,
             service_cpu_s=lambda: self.service_cpu_s,
@@ -64,7 +66,7 @@ def test_the_actors_of_one_host_share_a_quota_and_other_hosts_do_not(tmp_path: P
     replica = Actor(tmp_path)
     coordinator, other = Actor(tmp_path, clock=replica.clock), Actor(tmp_path, host=1)
     elapsed_s = sum(replica.work(0.005) + coordinator.work(0.005) for _ in range(100))
-    assert elapsed_s == pytest.approx(1 / CORES, abs=BURST_S)
+    assert elapsed_s == pytest.approx(1 / CORES - BURST_S)
     assert replica.quota.totals()["quota_cpu_s"] == pytest.approx(1)
     assert other.quota.totals()["quota_cpu_s"] == 0
 
@@ -101,18 +103,37 @@ def test_dilation_and_a_slowdown_scale_the_quota(tmp_path: Path, dilation, speed
     assert actor.work(0.001, steps=1000) == pytest.approx(4 / CORES, abs=BURST_S + SLICE_S)
 
 
-@pytest.mark.parametrize(("core_wait_s", "lost_s"), [(0.0, 0.0), (1.0, 0.9)])
-def test_quota_is_lost_only_if_it_expires_while_the_host_has_no_core(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, core_wait_s: float, lost_s: float
+@pytest.mark.parametrize("speed", [0.5, 1.0, 2.0])
+def test_the_same_work_takes_equally_long_on_a_core_of_any_speed(tmp_path: Path, speed) -> None:
+    actor = Actor(tmp_path)
+    actor.speed = speed
+    assert actor.work(0.005 / speed, steps=200) == pytest.approx(1 / CORES - BURST_S)
+    totals = actor.quota.totals()
+    assert (totals["quota_cpu_s"], totals["quota_used_s"]) == pytest.approx((1, 1 / speed))
+
+
+@pytest.mark.parametrize(
+    ("work_s", "core_wait_s", "idle_s", "period_s", "lost_s"),
+    [
+        pytest.param(0.05, 0.3, 0.0, 0.5, 0.0, id="a long step has time to wait"),
+        pytest.param(0.05, 0.95, 0.0, 1.0, 0.5, id="a busy host is starved"),
+        pytest.param(0.003, 0.097, 0.4, 0.5, 0.0, id="an idle host makes up for its wait"),
+        pytest.param(0.003, 0.0, 0.997, 1.0, 0.0, id="unused quota is not lost"),
+    ],
+)
+def test_quota_is_lost_only_if_a_busy_host_has_no_core_for_too_long(
+    tmp_path: Path, monkeypatch, *, work_s, core_wait_s, idle_s, period_s, lost_s
 ) -> None:
+    """A step of 0.05 s takes 0.5 s at the quota."""
     waited_s = [0.0]
     monkeypatch.setattr(CoreWait, "total_s", lambda _: waited_s[0])
     actor = Actor(tmp_path)
-    actor.work(0.1)
-    actor.clock[0] += 1
-    waited_s[0] += core_wait_s
-    actor.work(0.003)
-    assert actor.quota.totals()["quota_lost_s"] == pytest.approx(lost_s, abs=0.01)
+    for _ in range(100):
+        actor.clock[0] += idle_s + core_wait_s
+        waited_s[0] += core_wait_s
+        actor.work(work_s)
+    assert (actor.clock[0] - 100) / 100 == pytest.approx(period_s, abs=0.01)
+    assert actor.quota.totals()["quota_lost_s"] / 100 == pytest.approx(lost_s, abs=0.01)
 
 
 def test_the_event_loop_pays_for_the_threads_of_its_service(tmp_path: Path) -> None:
@@ -136,7 +157,9 @@ def test_a_thread_that_never_rests_blocks_the_event_loop_for_a_bounded_time(tmp_
 def test_another_thread_pays_for_all_of_its_own_time(tmp_path: Path) -> None:
     cpu_s = threading.local()
     cpu_s.value = 5.0
-    quota = SoftQuota(CORES, tmp_path, 0, cpu_s=lambda: cpu_s.value, sleep=lambda _: None)
+    quota = SoftQuota(
+        CORES, tmp_path, 0, speed=lambda: 1.0, cpu_s=lambda: cpu_s.value, sleep=lambda _: None
+    )
 
     def write() -> None:
         cpu_s.value = 0.25

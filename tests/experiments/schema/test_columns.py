@@ -102,7 +102,7 @@ def meter_columns(monkeypatch: pytest.MonkeyPatch, folder: Path) -> set[str]:
     monkeypatch.setattr(host_meter, "QuotaUsage", lambda: Mock(cores=1.0, totals=lambda: usage))
     monkeypatch.setattr(host_meter, "Interface", lambda _: Mock(counts=lambda: traffic))
     gauges, counts = host_meter.HostMeter("192.0.2.1", is_alone=True).sample()
-    quota = SoftQuota(0.01, folder, 0)
+    quota = SoftQuota(0.01, folder, 0, speed=lambda: 1.0)
     soft = host_meter.HostMeter("192.0.2.1", is_alone=True, soft_quota=quota).sample()
     quota.close()
     return {*gauges, *counts}.union(*soft)
