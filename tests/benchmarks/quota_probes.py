@@ -145,13 +145,16 @@ def judge(runs: pd.DataFrame) -> None:
     """Print each candidate's spreads and speedups, and the winner."""
     keys = ["probe", "condition", "hosts", "round"]
     pairs = runs.pivot_table("throughput_rps", keys, "protocol")
-    speedups = (pairs["spaxos"] / pairs["jpaxos"]).groupby(keys[:-1]).median().unstack("hosts")
+    speedups = pairs.assign(speedup=pairs["spaxos"] / pairs["jpaxos"]).pivot_table(
+        "speedup", keys[:2], "hosts", "median"
+    )
     candidates = runs[runs["condition"] != TOGETHER]
     rates = candidates.groupby(["probe", "hosts", "protocol"])["throughput_rps"]
     spreads = (rates.std() / rates.mean()).unstack(["hosts", "protocol"])
     spread = spreads.mean(axis=1)
     print(spreads.assign(mean=spread).round(3), speedups.round(2), sep="\n\n")
-    bias = (speedups.xs(IDLE, level="condition") / speedups.loc["time", TOGETHER] - 1).abs()
+    reference = speedups.query("condition == @TOGETHER").to_numpy()
+    bias = (speedups.query("condition == @IDLE").droplevel("condition") / reference - 1).abs()
     is_steadier = spread <= SPREAD_RATIO_MAX * spread["time"]
     allowed = spread[is_steadier & (bias.max(axis=1) <= BIAS_SHARE_MAX)]
     print("\nwinner:", allowed.idxmin() if len(allowed) else "time")
