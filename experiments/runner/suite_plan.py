@@ -19,7 +19,7 @@ from experiments.storage.answers import Answers
 from experiments.storage.placements import misplaced_ids, placed_runs, point_numbers
 from experiments.storage.store import ResultsWriter, StoredRuns
 from experiments.suite import RunSpec, Suite, expand, run_of
-from experiments.suite.run_config import RunConfig
+from experiments.suite.run_config import RunConfig, has_changed_files
 
 _log = logging.getLogger(__name__)
 
@@ -90,7 +90,9 @@ def _measure_and_correct(suite: Suite, results: ResultsWriter) -> Iterator[Plan]
         runs = expand(found)
         results.ask(runs)
         yield _missing_runs(found, results, tried)
-        if tried >= (run_ids := {run.run_id for run in runs}):
+        run_ids = {run.run_id for run in runs}
+        # An edited file gives every point a new id, which is another sweep and no correction.
+        if tried >= run_ids or any(map(has_changed_files, {run.config for run in runs})):
             return
         tried |= run_ids
 

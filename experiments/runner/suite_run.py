@@ -33,7 +33,7 @@ from experiments.runner.progress.state import CommandProgress
 from experiments.runner.progress.time_estimate import Pace
 from experiments.runner.suite_plan import first_stage, placed_runs_of, plan_of, rows_of, searches_of
 from experiments.runner.survey.suite_survey import run_to_survey, with_survey
-from experiments.runner.sweep import Backend, drive, has_changed_files
+from experiments.runner.sweep import Backend, drive
 from experiments.schema.rows import Run, runs_in
 from experiments.schema.validity import OK, is_valid_run
 from experiments.signals import with_hint
@@ -41,7 +41,7 @@ from experiments.storage import measuring_code, progress_file, store
 from experiments.storage.placements import MISPLACED, misplaced_ids
 from experiments.storage.store import RUNS_FILE, ResultsWriter
 from experiments.suite import RunSpec, Suite, expand
-from experiments.suite.run_config import RunConfig
+from experiments.suite.run_config import RunConfig, has_changed_files
 from experiments.terminal import Terminal
 from experiments.text.survey_text import print_survey
 

@@ -46,7 +46,7 @@ from experiments.storage.store import (
     StoredRuns,
 )
 from experiments.suite import RunSpec, Suite
-from experiments.suite.run_config import RunConfig, digest_own_files
+from experiments.suite.run_config import RunConfig, has_changed_files
 
 _FIELDS_STORED_AS_FILES = ("tables", "evidence")
 """The fields of a `RunResult` that are stored in files, and not as columns of its row."""
@@ -155,14 +155,6 @@ def drive(
                     observer.retried(run, reason)
                 case Ended(run):
                     observer.finished(run, row)
-
-
-def has_changed_files(config: RunConfig) -> bool:
-    """Return whether the user's files were edited or removed since `config` was created."""
-    try:
-        return digest_own_files(config) != config.own_files
-    except OSError:
-        return True
 
 
 def _fail_if_files_changed(run: RunSpec, measured: RunResult) -> RunResult:

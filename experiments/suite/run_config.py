@@ -290,6 +290,14 @@ def digest_own_files(config: RunConfig) -> str:
     return ", ".join(f"{what} {digest}" for what, digest in digests.items() if digest)
 
 
+def has_changed_files(config: RunConfig) -> bool:
+    """Return whether the user's files were edited or removed since `config` was created."""
+    try:
+        return digest_own_files(config) != config.own_files
+    except OSError:
+        return True
+
+
 # --- Single values ------------------------------------------------------------------------------
 
 

@@ -153,7 +153,7 @@ def test_a_failed_run_is_reported_and_makes_the_sweep_fail(bench: Bench) -> None
     assert len(store.read_runs(bench.out)) == 4
 
 
-@pytest.mark.long
+@pytest.mark.system
 def test_a_sweep_fails_if_a_trace_changes_meanwhile_and_can_be_retried(
     bench: Bench, tmp_path: Path
 ) -> None:
