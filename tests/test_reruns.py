@@ -26,7 +26,7 @@ TESTS = f"""
 import pytest
 
 from experiments.storage.store import ResultsWriter
-from experiments.runner.sweep import run_all
+from tests.support.fixed_runs import run_all
 from experiments.suite import Suite, expand
 from tests.support.fake_backend import FakeBackend, measured
 from tests.support.safety import assert_safe

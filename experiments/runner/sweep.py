@@ -32,7 +32,7 @@ from experiments.metrics.surveyed_links import with_surveyed_links
 from experiments.model.capacity import capacity
 from experiments.runner.events import Advanced, Ended, Retrying, RunEvent, Started
 from experiments.runner.observer import SweepObserver
-from experiments.runner.plan import GridPlan, Plan
+from experiments.runner.plan import Plan
 from experiments.runner.suite_plan import first_stage
 from experiments.schema.rows import Run, as_run
 from experiments.schema.validity import OK
@@ -101,18 +101,6 @@ def pending_runs(suite: Suite, results: StoredRuns) -> list[RunSpec]:
 def missing_runs(suite: Suite, folder: Path) -> list[RunSpec]:
     """Return the `pending_runs` of a folder that is not open. This writes nothing."""
     return pending_runs(suite, StoredRuns(folder, suite).load())
-
-
-def run_all(
-    suite: Suite,
-    runs: Iterable[RunSpec],
-    *,
-    backend: Backend,
-    results: ResultsWriter,
-    observers: Sequence[SweepObserver] = (),
-) -> None:
-    """Drive a fixed list of runs on one open backend."""
-    drive(GridPlan(suite, runs), lambda ready: (backend, ready), results, observers)
 
 
 def drive(

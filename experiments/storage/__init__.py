@@ -24,13 +24,7 @@ if TYPE_CHECKING:
         protocol_name,
     )
     from experiments.storage.progress_file import CurrentRun, ProgressSample
-    from experiments.storage.run_placement import (
-        PlacedNode,
-        Placement,
-        has_placement,
-        read_placement,
-        to_placement,
-    )
+    from experiments.storage.run_placement import PlacedNode, Placement, has_placement, to_placement
     from experiments.storage.store import (
         CONFIGURATION_COLUMNS,
         MACHINE_COLUMNS,

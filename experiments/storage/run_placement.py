@@ -3,14 +3,12 @@
 import math
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from pathlib import Path
 from typing import Any
 
 import pandas as pd
 from msgspec import Struct
 
 from experiments.schema.node_names import node_names
-from experiments.storage import store
 from experiments.storage.table_files import digests_of
 
 Row = Mapping[Any, Any]
@@ -53,14 +51,6 @@ def has_placement(runs: pd.DataFrame) -> "pd.Series[bool]":
     """Return for each run whether it has stored a placement, without reading any file."""
     checksums = runs["checksums"].fillna("") if "checksums" in runs else [""] * len(runs)
     return pd.Series(["placement" in digests_of(each) for each in checksums], runs.index, bool)
-
-
-def read_placement(folder: str | Path, run_id: str) -> Placement | None:
-    """Return the placement of a stored run. Raise ResultsError.
-
-    Simulations, failed runs and runs of earlier releases have none.
-    """
-    return to_placement(store.placement(folder, [run_id]).to_dict("records"))
 
 
 def to_placement(rows: Iterable[Row]) -> Placement | None:

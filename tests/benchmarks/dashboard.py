@@ -44,12 +44,12 @@ from playwright.sync_api import Page
 from dashboards.app import server, wsgi_server
 from dashboards.app.result_index import ResultIndex
 from experiments.runner.simulated.simulated_backend import SimulatedBackend
-from experiments.runner.sweep import run_all
 from experiments.schema.tables import TABLES
 from experiments.storage import store
 from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite, expand
 from tests.dashboards.app.browsing import CHROMIUM, FLAGS, TRACES, VIEWPORT, chromium
+from tests.support.fixed_runs import run_all
 
 FOLDER = "sweep"
 SUITE = Suite(

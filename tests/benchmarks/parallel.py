@@ -20,10 +20,10 @@ from pathlib import Path
 from experiments.runner.on_ray.ray_connection import RayConnection
 from experiments.runner.on_ray.ray_pool import RayWorkerPool
 from experiments.runner.simulated.simulated_backend import SimulatedBackend
-from experiments.runner.sweep import run_all
 from experiments.storage import store
 from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite, expand, load_suite
+from tests.support.fixed_runs import run_all
 
 MACHINE_COLUMNS = ["started_at", "wall_s", "commit"]
 

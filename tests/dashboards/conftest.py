@@ -8,13 +8,13 @@ import pytest
 from playwright.sync_api import Browser
 
 from experiments.runner.simulated.simulated_backend import simulate
-from experiments.runner.sweep import run_all
 from experiments.storage import store
 from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite, expand, load_suite
 from tests.dashboards.app.browsing import Site, open_site
 from tests.support import shared_browser
 from tests.support.fake_backend import FakeBackend
+from tests.support.fixed_runs import run_all
 from tests.support.shared_folder import shared_folder
 
 SUITE = """

@@ -15,7 +15,7 @@ from msgspec.inspect import LiteralType
 from actors.protocols.registry import PROTOCOLS, replicated_protocols
 from experiments.model.capacity import capacity
 from experiments.runner.simulated.simulated_backend import simulate, simulate_with_cause
-from experiments.runner.sweep import execute, pending_runs, row_of, run_all
+from experiments.runner.sweep import execute, pending_runs, row_of
 from experiments.storage import store
 from experiments.storage.journal import Row
 from experiments.storage.store import ResultsWriter
@@ -23,6 +23,7 @@ from experiments.suite import Suite, parse, run_of
 from experiments.suite.run_config import BIN_S, KINDS, RunConfig, Value, conflicts, in_range
 from paxoscope._results import Results
 from tests.support.fake_backend import FakeBackend
+from tests.support.fixed_runs import run_all
 from tests.support.simulated import point
 
 Settings = dict[str, Any]

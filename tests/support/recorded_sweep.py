@@ -5,11 +5,12 @@ from pathlib import Path
 from pandas.testing import assert_frame_equal
 
 from experiments.runner.observer import SweepObserver
-from experiments.runner.sweep import Backend, pending_runs, run_all
+from experiments.runner.sweep import Backend, pending_runs
 from experiments.storage import store
 from experiments.storage.journal import Row
 from experiments.storage.store import ResultsWriter
 from experiments.suite import RunSpec, Suite
+from tests.support.fixed_runs import run_all
 
 
 class Recorder(SweepObserver):

@@ -20,12 +20,12 @@ from dashboards.figures.placement import draw_placement, placement, shown_run
 from dashboards.figures.selection import figures
 from dashboards.report import suite_report
 from experiments.errors import InputError
-from experiments.runner.sweep import run_all
 from experiments.storage import Placement, read_runs
 from experiments.storage.store import ResultsWriter
 from experiments.suite import RunConfig, Suite, expand
 from tests.support import shared_browser
 from tests.support.fake_backend import FakeBackend, measured
+from tests.support.fixed_runs import run_all
 from tests.support.page_content import graphs
 from tests.support.placements import placement_of
 from tests.support.results.result_set import runs_of

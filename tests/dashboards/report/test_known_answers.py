@@ -31,11 +31,11 @@ from dashboards.figures.tuning import best_settings, readers, reads_and_writes
 from dashboards.summary import findings_of
 from experiments.analysis.sweep import Sweep
 from experiments.runner.simulated.simulated_backend import simulate
-from experiments.runner.sweep import run_all
 from experiments.storage import store
 from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite, expand
 from tests.support.fake_backend import FakeBackend
+from tests.support.fixed_runs import run_all
 from tests.support.results.result_set import with_data
 
 pytestmark = pytest.mark.system

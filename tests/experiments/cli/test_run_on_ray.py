@@ -17,12 +17,12 @@ from typer.testing import CliRunner
 from experiments.cli.app import app
 from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.runner.simulated.simulated_backend import simulate
-from experiments.runner.sweep import run_all
 from experiments.storage import store
 from experiments.storage.store import FIRST_COLUMNS, ResultsWriter
 from experiments.suite import expand, load_suite
 from tests.support.command import Command, Ended, run, wait_for_replies, with_name
 from tests.support.fake_backend import FakeBackend
+from tests.support.fixed_runs import run_all
 from tests.support.on_ray import TIMEOUT_S, wait_until_nothing_is_left
 from tests.support.safety import assert_safe
 

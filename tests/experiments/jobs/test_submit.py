@@ -20,13 +20,13 @@ from experiments.jobs import dependencies, fetch, submit
 from experiments.jobs.job_file import FolderJobs, read_jobs
 from experiments.runner.defaults.suite_defaults import with_defaults
 from experiments.runner.preparation import prepare_sweep
-from experiments.runner.sweep import run_all
 from experiments.storage import environment, store
 from experiments.storage.store import ResultsWriter
 from experiments.storage.table_files import ResultsError
 from experiments.suite import Suite, expand
 from tests.support.fake_backend import FakeBackend
 from tests.support.fake_job_client import ADDRESS, JOB, SUITE, FakeClient, invoke
+from tests.support.fixed_runs import run_all
 from tests.support.records import pretend_release
 from tests.support.results.single_run import row_of, tables
 

@@ -14,7 +14,7 @@ from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.errors import RunFailed
 from experiments.metrics.run_result import RunResult
 from experiments.runner.events import Retrying, RunEvent, Started
-from experiments.runner.sweep import pending_runs, run_all
+from experiments.runner.sweep import pending_runs
 from experiments.schema.tables import EVENTS_COLUMNS
 from experiments.storage import store
 from experiments.storage.journal import Row
@@ -22,6 +22,7 @@ from experiments.storage.store import CONFIGURATION_COLUMNS, FIRST_COLUMNS, Resu
 from experiments.suite import RunSpec, Suite, expand, load_suite
 from experiments.suite.run_config import RunConfig
 from tests.support.fake_backend import REQUESTS_PER_CLIENT_AND_BIN, FakeBackend, measured
+from tests.support.fixed_runs import run_all
 from tests.support.own_protocols import imported
 from tests.support.recorded_sweep import Recorder
 

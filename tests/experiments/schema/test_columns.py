@@ -12,7 +12,6 @@ from actors.protocols.registry import PROTOCOLS
 from actors.protocols.types import NodeId
 from actors.runtime import host_meter
 from actors.runtime.soft_quota import SoftQuota
-from experiments.runner.sweep import run_all
 from experiments.schema.bottleneck import Cause
 from experiments.schema.columns import CAUSES, described_tables
 from experiments.schema.measures import MEASURES, SURVEYED_LINK
@@ -24,6 +23,7 @@ from experiments.suite.run_config import RunConfig
 from tests.support import loopback
 from tests.support.fake_backend import FakeBackend
 from tests.support.fake_ray_actors import Called
+from tests.support.fixed_runs import run_all
 from tests.support.links import links_of
 from tests.support.node_samples import measured_with
 

@@ -5,10 +5,11 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from experiments.runner.sweep import pending_runs, run_all
+from experiments.runner.sweep import pending_runs
 from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite, run_of
 from tests.support.fake_backend import FakeBackend
+from tests.support.fixed_runs import run_all
 
 SUITE = Suite(name="s", repeats=3, base={"duration_s": 0.3}, axes={"clients": [10, 20]})
 

@@ -20,7 +20,6 @@ from dashboards import folder_report
 from experiments.cli.app import app
 from experiments.errors import InputError
 from experiments.metrics.run_result import RunResult
-from experiments.runner.sweep import run_all
 from experiments.storage import bundle
 from experiments.storage.notes import update_notes
 from experiments.storage.store import ResultsWriter, read_suite
@@ -28,6 +27,7 @@ from experiments.storage.table_files import encode
 from experiments.suite import RunConfig, Suite, expand
 from experiments.suite.definition import Survey
 from tests.support.fake_backend import FakeBackend, measured, use_fake_backends
+from tests.support.fixed_runs import run_all
 from tests.support.results.folders import contents_of
 
 

@@ -9,7 +9,7 @@ import pandas as pd
 from actors.cluster.demand import Place
 from actors.protocols.types import NodeId
 from experiments.jobs.run_download import RemoteFolder, download_runs
-from experiments.storage import PlacedNode, Placement, read_placement, store
+from experiments.storage import PlacedNode, Placement, store, to_placement
 from tests.support.fake_backend import measured
 from tests.support.results.single_run import CONFIG, SUITE, row_of
 
@@ -37,6 +37,10 @@ def write(folder: Path) -> None:
         writer.save_run(row_of("placed"), placed.tables)
         writer.save_run(row_of("simulated"), result.tables)
         writer.save_run(row_of("failed"), result.failed("no quorum").tables)
+
+
+def read_placement(folder: Path, run_id: str) -> Placement | None:
+    return to_placement(store.placement(folder, [run_id]).to_dict("records"))
 
 
 def test_each_node_lists_its_actors_and_its_load(tmp_path: Path) -> None:

@@ -18,7 +18,7 @@ from experiments.errors import InputError, RunFailed
 from experiments.schema.rows import runs_in
 from experiments.schema.tables import TABLES
 from experiments.schema.validity import is_on_other_hardware
-from experiments.storage import Placement, progress_file, read_placement, store
+from experiments.storage import Placement, progress_file, store, to_placement
 from experiments.testbed import cgroups
 from experiments.testbed import testbed as beds
 from experiments.testbed.network import Limits
@@ -335,7 +335,7 @@ def test_the_placement_is_shown_live_and_in_ray_and_then_stored(
     with _sweep(bed, tmp_path, *settings) as sweep:
         live = _live_placement(sweep.out)
         (run_id,) = sweep.rows()["run_id"]
-    stored = read_placement(sweep.out, run_id)
+    stored = to_placement(store.placement(sweep.out, [run_id]).to_dict("records"))
     actors = {
         (each["name"].rpartition("/")[0], each["node_id"]) for each in _ray_list(bed, "actors")
     }

@@ -25,7 +25,7 @@ from experiments.runner import sweep
 from experiments.runner.on_ray.machine_speed import invalidate_if_late
 from experiments.runner.on_ray.ray_backend import DOUBLINGS_MAX, RayBackend
 from experiments.runner.on_ray.ray_connection import RayConnection
-from experiments.runner.sweep import pending_runs, run_all
+from experiments.runner.sweep import pending_runs
 from experiments.schema.bottleneck import Cause
 from experiments.schema.tables import EVENTS_COLUMNS, TABLES
 from experiments.storage import environment, store
@@ -33,6 +33,7 @@ from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite, expand
 from experiments.suite.run_config import BIN_S, RunConfig
 from tests.support.fake_backend import measured
+from tests.support.fixed_runs import run_all
 from tests.support.on_ray import TIMEOUT_S, assert_nothing_is_left, run_until_valid
 from tests.support.own_protocols import imported
 from tests.support.recorded_sweep import Recorder

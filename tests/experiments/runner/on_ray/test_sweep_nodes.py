@@ -22,7 +22,7 @@ from experiments.runner.on_ray.ray_connection import RayConnection
 from experiments.runner.on_ray.sweep_nodes import REPLACEMENT_S, SweepNodes
 from experiments.runner.preparation import prepare_sweep
 from experiments.runner.suite_run import run_suite
-from experiments.runner.sweep import missing_runs, run_all
+from experiments.runner.sweep import missing_runs
 from experiments.storage import store
 from experiments.suite import Suite, expand
 from experiments.suite.run_config import RunConfig
@@ -30,6 +30,7 @@ from experiments.terminal import Terminal
 from experiments.testbed.testbed import OWN_TEST_BED_VARIABLE
 from tests.support.cloud import Cloud, Group
 from tests.support.fake_backend import WORKSTATION, FakeBackend, measured
+from tests.support.fixed_runs import run_all
 
 pytestmark = pytest.mark.system
 

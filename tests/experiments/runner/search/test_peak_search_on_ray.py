@@ -6,11 +6,12 @@ import pytest
 
 from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.runner.suite_plan import resolved
-from experiments.runner.sweep import pending_runs, run_all
+from experiments.runner.sweep import pending_runs
 from experiments.schema.bottleneck import Cause
 from experiments.storage import store
 from experiments.storage.store import ResultsWriter
 from experiments.suite import parse
+from tests.support.fixed_runs import run_all
 
 pytestmark = pytest.mark.ray
 
