@@ -17,7 +17,7 @@ from experiments.errors import InputError, exporting
 from experiments.runner.precision_plan import PrecisionPlan
 from experiments.runner.search.peak_search import with_points
 from experiments.schema.peak_roles import AT, TRIAL
-from experiments.schema.questions import with_defaults
+from experiments.schema.questions import reset_settings
 from experiments.schema.rows import IN_LAST_SUITE, Run, runs_in
 from experiments.schema.suite_order import baseline_name, in_order
 from experiments.storage import read_notes, revision_of, store
@@ -75,7 +75,7 @@ def _remarks(folder: Path | None, runs: pd.DataFrame) -> Iterator[Text]:
 
 def _point_of(row: Run) -> RunConfig:
     """Return the settings that a run shares with its repeats."""
-    config = with_defaults(config_of(row), ["dilation", "run_length", *row["planned"].split()])
+    config = reset_settings(config_of(row), ["dilation", "run_length", *row["planned"].split()])
     options = revision_of(row["revision"]).options_today(config.protocol, config.protocol_options)
     return replace(config, seed=row["seed"] - row["repeat"], protocol_options=options)
 

@@ -27,6 +27,9 @@ SURVEYED_LINK = (SURVEYED_UPLINK, SURVEYED_DOWNLINK)
 MEDIAN = "latency_ms_p50"
 P99 = "latency_ms_p99"
 
+SAMPLES_MIN = 10
+"""The fewest independent samples above a percentile. Noise alone varies 10 from 7 to 13."""
+
 
 class ComparedAt(Enum):
     """The load at which a measure is compared, among the loads of one protocol."""

@@ -81,13 +81,13 @@ def clients_first(key: str) -> bool:
 
 def has_peaks(table: pd.DataFrame) -> bool:
     """Return whether a search has chosen the number of clients of any run or point."""
-    return any(text.startswith("clients") for text in set(table["tuned"].tolist()))
+    return any(map(_names_clients, set(table["tuned"].tolist())))
 
 
 def is_searched_peak(row: RunOrPoint) -> bool:
     """Return whether a run or a point is a closed loop whose clients a search chose for a peak."""
     is_peak = row["peak_role"] in (AT, TRIAL) and not row["arrival_rate_rps"]
-    return is_peak and row["tuned"].startswith("clients")
+    return is_peak and _names_clients(row["tuned"])
 
 
 def without_lower_loads(table: pd.DataFrame) -> pd.DataFrame:
@@ -117,10 +117,10 @@ def design_numbers(table: pd.DataFrame) -> "pd.Series[int]":
 def with_most_clients(table: pd.DataFrame) -> pd.DataFrame:
     """Return the runs or points at peaks or, without any, those with the most clients."""
     if has_peaks(table):
-        return without_lower_loads(table[_has_chosen_load(table)])
+        return without_lower_loads(table[table["tuned"].map(_names_clients)])
     most: pd.DataFrame = table[table["clients"] == table["clients"].max()]
     return most
 
 
-def _has_chosen_load(table: pd.DataFrame) -> "pd.Series[bool]":
-    return table["tuned"].str.startswith("clients")  # It is the first of the tuned settings.
+def _names_clients(tuned: str) -> bool:
+    return tuned.startswith("clients")  # It is the first of the tuned settings.

@@ -37,7 +37,7 @@ class Question(NamedTuple):
         """Return the question that a run with these settings answers."""
         tuned, load_key = config.tuned.split(), LOAD_SETTINGS.get(config.peak_role)
         chosen = [*tuned, *config.planned.split(), *filter(None, [load_key]), "peak_role"]
-        point = with_defaults(unfitted(config), [*chosen, *VARYING_IN_REPEATS])
+        point = reset_settings(unfitted(config), [*chosen, *VARYING_IN_REPEATS])
         if tuned:  # Pilots choose some of these settings for some roles, and the search for others.
             point = replace(point, tuned=normalize_tuned(tuned), planned="")
         if config.own_files:  # A trace counts by its digest, wherever it is.
@@ -52,7 +52,7 @@ class Question(NamedTuple):
 
 def attempt_of(config: RunConfig) -> RunConfig:
     """Return the settings that the repeats of one *attempt* at a question share."""
-    return with_defaults(config, [*VARYING_IN_REPEATS, "planned"])
+    return reset_settings(config, [*VARYING_IN_REPEATS, "planned"])
 
 
 def stored_config(row: Run) -> RunConfig:
@@ -60,6 +60,6 @@ def stored_config(row: Run) -> RunConfig:
     return replace(config_of(row), own_files=row["own_digests"])
 
 
-def with_defaults(config: RunConfig, keys: Iterable[str]) -> RunConfig:
+def reset_settings(config: RunConfig, keys: Iterable[str]) -> RunConfig:
     """Return `config` with the default of some settings, so that they no longer tell runs apart."""
     return replace(config, **{key: getattr(_DEFAULTS, key) for key in keys})

@@ -15,13 +15,14 @@ from experiments.analysis.estimates.rate_gap import rate_gaps
 from experiments.analysis.warnings.fixes import FixRecipe, PeakSearch, Target
 from experiments.analysis.warnings.hardware_rules import ABOUT_HARDWARE
 from experiments.analysis.warnings.rule import Rule
-from experiments.analysis.warnings.run_facts import LATE_SHARE_MAX, SAMPLES_MIN
+from experiments.analysis.warnings.run_facts import LATE_SHARE_MAX
 from experiments.metrics import offered_load
 from experiments.metrics.bottlenecks.detection import BATCH_SHARE_MAX, REAL_SATURATED_SHARE
 from experiments.metrics.compaction import CYCLES_MIN
 from experiments.metrics.served_clients import STARVED_FACTOR, STARVED_SHARE_MAX
 from experiments.schema import bottleneck
 from experiments.schema.bottleneck import Cause
+from experiments.schema.measures import SAMPLES_MIN
 from experiments.schema.peak_roles import AT
 from experiments.schema.rows import are_external, runs_in
 from experiments.schema.validity import has_failed

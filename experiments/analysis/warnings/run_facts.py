@@ -25,6 +25,7 @@ from experiments.metrics.window_latency import PERCENTILES
 from experiments.model.capacity import batch_settings, can_saturate
 from experiments.schema import bottleneck
 from experiments.schema.bottleneck_names import describe_bottleneck, describe_doubt
+from experiments.schema.measures import SAMPLES_MIN
 from experiments.schema.peak_roles import AT, RATE, TRIAL, as_asked, has_rates
 from experiments.schema.points import POINT, varying
 from experiments.schema.real_hosts import on_real_hosts
@@ -37,11 +38,8 @@ from experiments.suite.run_config import BIN_S, RunConfig, config_of
 ROUNDING = 1e-6
 """More than the rounding error of a count."""
 
-SAMPLES_MIN = 10
-"""The fewest independent samples above a percentile. Noise alone varies 10 from 7 to 13."""
-
 CONSTANT_SAMPLES_MIN = 3
-"""The same if all requests took equally long: 3 / n bounds the share of an unseen event (95%)."""
+"""`SAMPLES_MIN` for a constant latency: 3 / n bounds the share of an unseen event (95%)."""
 
 PLATEAU_SPEEDUP_MAX = 1.33
 """If doubling the clients gains less than this factor, they are not the bottleneck."""

@@ -18,6 +18,7 @@ from experiments.runner.planning.load import Load
 from experiments.runner.planning.method import Method
 from experiments.runner.planning.real_load import expected_real_load
 from experiments.runner.planning.sizing import Sizing, has_real_event_loops, round_up
+from experiments.schema.measures import P99
 from experiments.suite.fitted import fit
 from experiments.suite.run_config import KINDS, RunConfig, Value, conflicts, in_range
 
@@ -132,10 +133,11 @@ def _failover_timeout_ms(point: RunConfig, load: Load) -> float:
 
 def _lengths_s(point: RunConfig, load: Load, method: Method) -> Iterator[tuple[str, Value]]:
     """Yield a warm-up and a duration that give the asked percentile its samples."""
-    requests = margins.OPEN_LOOP_ARRIVALS_FACTOR * margins.TAIL_SAMPLES / method.tail_share
-    duration_s = max(requests / load.rate_rps, margins.MEASURED_LATENCIES * load.latency_s)
+    duration_s = max(
+        method.tail_requests / load.rate_rps, margins.MEASURED_LATENCIES * load.latency_s
+    )
     if point.run_length == "until_steady":
-        if method.tail_share == Method().tail_share:  # It awaits all that a p99 needs by itself.
+        if method.tail_column == P99:  # It awaits all that a p99 needs by itself.
             return
         if duration_s <= point.duration_s:  # Otherwise the longer duration fixes the length.
             yield "run_length", "fixed"

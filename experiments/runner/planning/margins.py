@@ -5,6 +5,7 @@ Everything that a plan adds to these is here. A search's trials correct a margin
 """
 
 from experiments.runner.planning.path import Waits
+from experiments.schema.measures import SAMPLES_MIN
 
 SPEEDUP_MIN = 1.02
 """A change counts only if it raises the throughput, or the capacity, by this factor."""
@@ -127,7 +128,7 @@ MEASURED_LATENCIES = 12
 MEASURED_BURSTS = 50
 """Replies come in bursts of whole batches, so a measurement must contain this many bursts."""
 
-MEASURED_REQUESTS = 2000
+MEASURED_REQUESTS = 200 * SAMPLES_MIN
 """The minimum number of requests in a measurement: twice what its 99th percentile needs."""
 
 FIXED_RUN_LATENCIES = 6
@@ -192,11 +193,8 @@ Protocols with a shorter path get as many, so that they are compared with equal 
 OPEN_LOOP_REQUESTS = 3000
 """A run measures this many requests, if they arrive within `OPEN_LOOP_DURATION_S`."""
 
-OPEN_LOOP_REQUESTS_MIN = 1000
-"""A run measures at least this many requests, however long they take to arrive."""
-
-TAIL_SAMPLES = 10
-"""A run lasts until this many requests were slower than its highest percentile."""
+OPEN_LOOP_REQUESTS_MIN = 100 * SAMPLES_MIN
+"""A run measures enough requests for a p99, however long they take to arrive."""
 
 OPEN_LOOP_ARRIVALS_FACTOR = 1.2
 """Arrivals are random, so a run that needs some of them lasts this multiple of their mean time."""

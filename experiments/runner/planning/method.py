@@ -2,6 +2,8 @@
 
 from typing import NamedTuple, Self
 
+from experiments.runner.planning import margins
+from experiments.schema.measures import SAMPLES_MIN
 from experiments.suite.definition import PERCENTILE_COLUMNS, Suite, Survey
 
 _P999 = PERCENTILE_COLUMNS["p99.9"]
@@ -30,9 +32,10 @@ class Method(NamedTuple):
         return method._replace(tail_column=_P999) if shows_p999 and has_defaults else method
 
     @property
-    def tail_share(self) -> float:
-        """The share of the requests that are slower than the highest percentile."""
-        return 0.001 if self.tail_column == _P999 else 0.01
+    def tail_requests(self) -> float:
+        """How many requests a run is planned for, so that its highest percentile has samples."""
+        requests_per_sample = 1000 if self.tail_column == _P999 else 100
+        return margins.OPEN_LOOP_ARRIVALS_FACTOR * SAMPLES_MIN * requests_per_sample
 
 
 DEFAULT_METHOD = Method()

@@ -62,13 +62,16 @@ def _merged(rate_rps: float, known: Iterable[float]) -> float:
 
 
 def at_rate(
-    peak: RunConfig, peak_rps: float, rate_rps: float, tail_share: float = DEFAULT_METHOD.tail_share
+    peak: RunConfig,
+    peak_rps: float,
+    rate_rps: float,
+    tail_requests: float = DEFAULT_METHOD.tail_requests,
 ) -> RunConfig:
     """Return the settings of an open loop with the design of a peak.
 
     It keeps the peak's protocol variant and batch sizes. It also keeps the buffers and timeouts, so
     that it recovers from a stall in which all its clients queue. Pilots choose its windows.
-    `tail_share` of the requests are slower than the highest percentile that it must measure.
+    It measures at least `tail_requests`.
     """
     sizing, defaults = Sizing(peak, peak.tuned.split()), RunConfig()
     windows = " ".join(key for key in WINDOWS if key in sizing.free)
@@ -78,7 +81,7 @@ def at_rate(
     # The peak's clients saturate the hosts, so a request that finds none free would queue anyway.
     in_flight_max = margins.SPARE_CLIENTS_LATENCIES * min(rate_rps, peak_rps) * unloaded_s
     pool: dict[str, float] = {"clients": max(peak.clients, round_up(in_flight_max))}
-    config = sizing.change(config, pool | _times_s(config, peak_rps, unloaded_s, tail_share))
+    config = sizing.change(config, pool | _times_s(config, peak_rps, unloaded_s, tail_requests))
     return (
         config if sizing.has_real_event_loops else sizing.change(config, _batch_delays_ms(config))
     )
@@ -115,15 +118,12 @@ def on_real_hosts(
 
 
 def _times_s(
-    config: RunConfig, peak_rps: float, unloaded_s: float, tail_share: float
+    config: RunConfig, peak_rps: float, unloaded_s: float, tail_requests: float
 ) -> dict[str, float]:
     """Return a warm-up and a duration that are enough for the median and the tail."""
     rate_rps = min(config.arrival_rate_rps, peak_rps)
     utilization = min(rate_rps / peak_rps, margins.QUEUE_UTILIZATION_MAX)
-    requests = max(
-        margins.OPEN_LOOP_ARRIVALS_FACTOR * margins.TAIL_SAMPLES / tail_share,
-        margins.QUEUE_REQUESTS / (1 - utilization),
-    )
+    requests = max(tail_requests, margins.QUEUE_REQUESTS / (1 - utilization))
     latency_s = _longest_latency_s(config, unloaded_s, utilization)
     duration_s = max(requests / rate_rps, margins.MEASURED_LATENCIES * latency_s)
     relaxation_s = 1 / (1 - utilization) ** 2 / rate_rps  # The time until a queue is steady.

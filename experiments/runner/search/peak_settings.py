@@ -235,7 +235,7 @@ class PeakSettings:
 
         With `is_brief`, it ends after a fixed time, even if its p99 would need more requests.
         """
-        config = rates.at_rate(peak, peak_rps, rate_rps, self._method.tail_share)
+        config = rates.at_rate(peak, peak_rps, rate_rps, self._method.tail_requests)
         if is_brief and self._lifts_quota:  # Throttling would dominate a light load's latency.
             config = fit(config, {"soft_quota_cores": 0.0})
         if self._sizing.has_real_event_loops:

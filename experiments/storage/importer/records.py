@@ -17,7 +17,7 @@ import msgspec
 import pandas as pd
 
 from experiments.schema.peak_roles import AT, RATE, TRIAL
-from experiments.schema.questions import Question, with_defaults
+from experiments.schema.questions import Question, reset_settings
 from experiments.schema.rates import half_peak_rate_rps
 from experiments.schema.rows import Run, runs_in
 from experiments.schema.validity import is_valid, is_valid_run
@@ -130,7 +130,7 @@ def _replacements(runs: pd.DataFrame) -> Iterator[tuple[str, Replacement]]:
 
 
 def _search_of(row: Run) -> object:
-    return with_defaults(Question.of_row(row).point, _LENGTHS)
+    return reset_settings(Question.of_row(row).point, _LENGTHS)
 
 
 def _former_reference_rps(suite: Suite, runs: pd.DataFrame) -> float:
