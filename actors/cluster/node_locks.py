@@ -9,8 +9,6 @@ it neither starts nor keeps a machine, and takes nothing from another node's CPU
 imports this module, so the module imports little.
 
 A sweep gets all the locks that it needs or keeps none, so sweeps cannot deadlock.
-
-Release 1.1 uses the same names, but its locks start, and answer `NodeLock.holder` themselves.
 """
 
 import asyncio
@@ -48,10 +46,6 @@ class NodeLock:
 
     def __init__(self, _never: None) -> None:
         """Take the result of `NodeLockKeeper.wait_forever`, so that Ray never starts this."""
-
-    def holder(self) -> tuple[str, str]:
-        """Return a token and a description. Release 1.1 calls this, and waits if it times out."""
-        return "", UNKNOWN_HOLDER
 
 
 class NodeLockKeeper:
@@ -92,11 +86,11 @@ class NodeLocks:
         own = self._keeper.name if self._keeper else ""
         keepers = sorted(name for name in names - {own} if name.startswith(_KEEPER_PREFIX))
         holders: dict[str, str] = {}
-        for _, claims in _ask(keepers, "claims"):
-            holders |= claims or {}
-        of_release_1_1 = {_name_of(each): each for each in locked if each not in holders}
-        for name, holder in _ask(of_release_1_1, "holder"):
-            holders[of_release_1_1[name]] = holder[1] if holder else UNKNOWN_HOLDER
+        for claims in _claims_of(keepers):
+            if claims is None:  # A silent keeper may have any lock that no other one claims.
+                holders = dict.fromkeys(locked, UNKNOWN_HOLDER) | holders
+            else:
+                holders |= claims
         return {node_id: holders[node_id] for node_id in locked if node_id in holders}
 
     def try_take(self, node_ids: Iterable[str]) -> bool:
@@ -179,18 +173,17 @@ def _find(name: str) -> Any:
     return None
 
 
-def _ask(names: Iterable[str], method: str) -> Iterator[tuple[str, Any]]:
-    """Yield the name and the answer of each live actor. The answer is None if it times out."""
-    actors = {name: actor for name in names if (actor := _find(name)) is not None}
-    calls = {name: getattr(actor, method).remote() for name, actor in actors.items()}
+def _claims_of(keepers: Iterable[str]) -> Iterator[dict[str, str] | None]:
+    """Yield the claims of each live keeper, or None if it does not answer in time."""
+    calls = [actor.claims.remote() for name in keepers if (actor := _find(name)) is not None]
     deadline_s = time.monotonic() + ANSWER_TIMEOUT_S
-    for name, call in calls.items():
+    for call in calls:
         try:
-            yield name, ray.get(call, timeout=max(0.1, deadline_s - time.monotonic()))
+            yield ray.get(call, timeout=max(0.1, deadline_s - time.monotonic()))
         except ActorDiedError:
             continue
         except RayError:
-            yield name, None
+            yield None
 
 
 def _name_of(node_id: str) -> str:

@@ -11,6 +11,7 @@ import pytest
 import ray
 from ray._private import state
 
+from actors.cluster import node_locks
 from actors.cluster.node_locks import NAMESPACE, NodeLocks
 from experiments.runner.on_ray.ray_backend import RayBackend
 from tests.support.command import Command
@@ -29,17 +30,6 @@ with RayConnection(sys.argv[1]):
     print("locked", locks.try_take(["b"]), flush=True)
     signal.pause()
 """
-
-
-def lock_as_release_1_1(node_id: str) -> Any:
-    """Return a lock with its own process. Raise ValueError if the node is locked."""
-
-    @ray.remote(num_cpus=0)
-    class NodeLock:
-        def holder(self) -> tuple[str, str]:
-            return "token", "earlier (job 1)"
-
-    return NodeLock.options(name=f"paxoscope/lock/{node_id}", namespace="paxoscope").remote()
 
 
 def processes_of_locks() -> list[dict[str, Any]]:
@@ -94,14 +84,17 @@ def test_all_locks_of_a_sweep_cost_one_process(locks: NodeLocks) -> None:
     assert len(processes_of_locks()) == 1
 
 
-def test_sweeps_of_this_release_and_of_1_1_exclude_each_other(locks: NodeLocks) -> None:
-    earlier = lock_as_release_1_1("b")
+def test_the_nodes_of_a_keeper_that_does_not_answer_stay_taken(
+    locks: NodeLocks, monkeypatch: pytest.MonkeyPatch
+) -> None:
     assert locks.try_take("a")
-    with pytest.raises(ValueError, match="paxoscope/lock/a"):
-        lock_as_release_1_1("a")
-    assert locks.rivals("abc") == {"b": "earlier (job 1)"}
-    assert not locks.try_take("b")
-    ray.kill(earlier)
+    (keeper,) = (psutil.Process(each["Pid"]) for each in processes_of_locks())
+    monkeypatch.setattr(node_locks, "ANSWER_TIMEOUT_S", 0)
+    keeper.suspend()
+    try:
+        assert NodeLocks().rivals("ab") == {"a": node_locks.UNKNOWN_HOLDER}
+    finally:
+        keeper.resume()
 
 
 @pytest.mark.long
