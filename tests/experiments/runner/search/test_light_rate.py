@@ -3,6 +3,7 @@
 import shutil
 from pathlib import Path
 
+import numpy as np
 import pytest
 
 import paxoscope
@@ -102,11 +103,20 @@ def test_hosts_that_stay_busy_keep_the_third_rate_with_a_mark(hosts) -> None:
     assert "†" in "".join(results.table()["latency_vs_first_marks"])
 
 
-def test_a_very_low_rate_on_real_hosts_is_brief(hosts, monkeypatch) -> None:
+def test_a_very_low_rate_on_real_hosts_is_brief_and_its_p99_imprecise(hosts, monkeypatch) -> None:
+    def with_varying_latency(config):  # A constant one needs fewer samples.
+        result = served(config)
+        result.tables["latency"]["bucket"] += np.arange(len(result.tables["latency"])) % 10
+        return result
+
+    hosts.behave = with_varying_latency
     monkeypatch.setitem(PEAKS_RPS, "jpaxos", 400)
     results = hosts.run(**TWO_SIZES)
     assert price_rate_rps(results) == 50, "the highest round rate below half the peak"
     assert {each.duration_s for each in hosts.ran if each.arrival_rate_rps == 50} == {12}
+    table = results.table()
+    assert all(table["latency_ms_p99_marks"])
+    assert not any(table["latency_ms_p50_marks"])
 
 
 def test_a_probe_below_the_reference_rate_does_not_replace_it(hosts) -> None:
@@ -187,6 +197,7 @@ def test_a_latency_regression_against_a_baseline_of_1_1_fails(tmp_path: Path) ->
     assert compared.exit_code == 1
     points = regressions.compare(store.read_runs(baseline), results.runs)
     worse = points[points["verdict"] == "worse"]
+    assert list(worse["arrival_rate_rps"]) == [75], "the lowest rate that both have measured"
     assert list(worse["latency_ms_p99_verdict"]) == ["worse"]
 
 

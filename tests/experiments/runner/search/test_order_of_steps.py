@@ -1,5 +1,6 @@
 """An automatic sweep searches, confirms its peaks, and then climbs from the reference rate."""
 
+from collections import Counter
 from itertools import groupby
 
 import numpy as np
@@ -15,10 +16,6 @@ def rates_rps(hosts) -> list[float]:
     return [config.arrival_rate_rps for config in hosts.ran if config.arrival_rate_rps]
 
 
-def is_no_trial(config) -> bool:
-    return config.peak_role != "trial"
-
-
 def test_the_protocols_take_turns_in_each_step(hosts) -> None:
     results = hosts.run(repeats=2)
     steps = [role for role, _ in groupby(config.peak_role for config in hosts.ran)]
@@ -26,9 +23,9 @@ def test_the_protocols_take_turns_in_each_step(hosts) -> None:
     first_pass, second_pass = np.array_split(rates_rps(hosts), 2)
     assert list(first_pass) == list(second_pass) == sorted(first_pass)
     own_rates = 3  # S-Paxos has three further rates.
-    shared = hosts.ran[: -len(second_pass) - own_rates]
-    # One search may need more trials than the other.
-    protocols = [each.protocol for each in (*shared[:4], *filter(is_no_trial, shared))]
+    protocols = [config.protocol for config in hosts.ran[: -len(second_pass) - own_rates]]
+    trials = Counter(config.protocol for config in hosts.ran if config.peak_role == "trial")
+    del protocols[2 * min(trials.values()) : trials.total()]  # The longer search ends alone.
     assert all(one != other for one, other in zip(protocols[::2], protocols[1::2], strict=True))
     assert list(results.table()["throughput_rps"]) == pytest.approx([*PEAKS_RPS.values()], rel=0.1)
 
