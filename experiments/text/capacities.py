@@ -17,7 +17,7 @@ CAPACITIES_TITLE = "Computed capacity (not measured)"
 
 
 class ComputedCapacity(NamedTuple):
-    """The texts for all loads of one protocol with one combination of settings."""
+    """One line of the table: a protocol and its settings, whatever the load."""
 
     point: str
     rate: str

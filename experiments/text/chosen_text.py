@@ -1,4 +1,4 @@
-"""Says what Paxoscope has chosen for a suite: as a list for the terminal, and in a paper."""
+"""Describes what Paxoscope has chosen for a suite, for the dry run and the methods paragraph."""
 
 from collections.abc import Iterable, Iterator, Sequence
 
@@ -9,11 +9,11 @@ from experiments.suite.run_config import RunConfig
 
 _WORDS = {
     "clients": "the load",
-    "requests_per_frame_max": "the framing",
-    "soft_quota_cores": "the hosts' share of the cores",
-    "kv_start": "the initial store",
+    "requests_per_frame_max": "the request framing",
+    "soft_quota_cores": "the CPU share per host",
+    "kv_start": "the store's initial contents",
 }
-"""The words of a paper for each of `Chosen.settings`."""
+"""The prose name of each of `Chosen.settings`."""
 
 
 def chosen_lines(chosen: Chosen | None, points: Sequence[RunConfig]) -> Iterator[str]:
@@ -26,7 +26,7 @@ def chosen_lines(chosen: Chosen | None, points: Sequence[RunConfig]) -> Iterator
     if chosen.frames:
         yield "requests_per_frame_max: 1, as if each client had its own connection"
     if chosen.cpus:
-        yield "soft_quota_cores: equal shares of the machine, unless each host has a core"
+        yield "soft_quota_cores: equal CPU shares, unless each host gets its own core"
     if chosen.store:
         yield "kv_start: filled, so that reads find their keys"
     if chosen.repeats:
@@ -38,7 +38,7 @@ def chosen_lines(chosen: Chosen | None, points: Sequence[RunConfig]) -> Iterator
 
 
 def chosen_words(chosen: Chosen | None) -> str:
-    """Return what was chosen for a whole suite, such as "the load and the framing"; maybe ""."""
+    """Return what was chosen for a whole suite as a phrase, or "" if nothing was."""
     return listed(_WORDS[key] for key in chosen.settings) if chosen else ""
 
 

@@ -29,7 +29,7 @@ def _of_row(table: ComparisonTable, row: Row) -> Iterator[Caveat]:
         return
     rate = f"{rate_rps:,g} requests/s"
     if median.estimate.is_overloaded:
-        yield Caveat(f"overloaded at {rate}", "Latency grows without bound, so it has no ratio.")
+        yield Caveat(f"overloaded at {rate}", "Latency grows without bound, so no ratio is given.")
     else:
         fix = Fix("Measure this rate", {"arrival_rate_rps": f"{rate_rps:g}"})
         yield Caveat(f"not measured at {rate}", "Curves are not extrapolated.", fix)

@@ -1,4 +1,4 @@
-"""Writes what an answer needs to add if nothing, the machine, or a protocol was saturated."""
+"""Writes the sentences after an answer that say what the sweep saturated."""
 
 from collections.abc import Iterator
 
@@ -30,7 +30,7 @@ def _limited_by_machine(table: ComparisonTable) -> Iterator[str]:
     limited = listed(dict.fromkeys(names.contender(row.contender) for row in table.machine_bound))
     text = f"The machine's shared cores limited {limited}"
     has_rivals = len({row.protocol for row in table.rows}) > 1
-    yield f"{text}, so this sweep ranks no protocols." if has_rivals else f"{text}."
+    yield f"{text}, so the protocols cannot be ranked." if has_rivals else f"{text}."
 
 
 def _overloads(table: ComparisonTable) -> Iterator[str]:
