@@ -7,7 +7,7 @@ An event is written as:
 Semicolons or new lines separate events. For example, "2 kill host leader; +1 restart it" kills the
 leader's host after 2 s, and restarts that host 1 s after the kill. `it` means the latest target
 that was named before. Times are in seconds since the measurement window began, and a time such as
-2..3 is drawn at random. docs/guides/faults.md has more examples.
+2..3 is drawn at random. docs/guides/faults.md#schedule-syntax has more examples.
 
 `parse` turns the text into `Event`s. During a run, a `FaultSchedule` hands them out in order of
 time, as `ScheduledFault`s in which `leader`, `follower` and `it` are replaced by numbers. The

@@ -22,7 +22,8 @@ PROFILES: Mapping[str, Mapping[str, float]] = {
     },
     # The cluster of the S-Paxos paper (SRDS 2012).
     # One number is fitted: the CPU of a client request, so that JPaxos peaks at 70,000 requests/s
-    # with 3 replicas. All others are assumptions: docs/start/reproduce.md.
+    # with 3 replicas. All others are assumptions:
+    # docs/start/reproduce.md#what-is-fitted-and-what-is-assumed.
     "srds12": {
         "egress_mbit_s": 1000.0,
         "ingress_mbit_s": 1000.0,
@@ -33,7 +34,8 @@ PROFILES: Mapping[str, Mapping[str, float]] = {
         "cpu_ns_per_byte": 1.0,
     },
     # The authors' JPaxos with Java 17 and requests of 20 bytes, as `paxoscope calibrate` has fitted
-    # it to our measurements: docs/internals/validation.md. Message costs are included.
+    # it to our measurements: docs/internals/validation.md#the-share-of-execution.
+    # Message costs are included.
     "java17": {
         "egress_mbit_s": 1000.0,
         "ingress_mbit_s": 1000.0,

@@ -56,7 +56,8 @@ def interval_s(
     A run has seen the latencies below that percentile, so the lower end is one of them. But it may
     have missed the long busy periods above, and then its blocks agree on too low a value. So the
     upper end also stretches the tail, percentile - median, by the relative error of the slowest
-    10%'s share. That rule is a heuristic, whose coverage is in docs/internals/statistics.md.
+    10%'s share. That rule is a heuristic, whose coverage is in
+    docs/internals/statistics.md#the-p99-interval.
     """
     blocks = _independent_blocks(latencies, window, cycle_s)
     if len(blocks) < 2:

@@ -6,8 +6,8 @@
 - It starts its own next view only if a phase 1 quorum has lost the leader, like PreVote in Raft,
   and if it is connected to a phase 2 quorum.
 
-docs/internals/log.md shows that no broken link replaces a leader that can
-decide, and that one that cannot is replaced.
+docs/internals/log.md#failure-detection-and-leader-election shows that no broken link replaces a
+leader that can decide, and that one that cannot is replaced.
 """
 
 from collections.abc import Iterable

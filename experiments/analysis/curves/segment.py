@@ -4,7 +4,8 @@ Queueing makes latency grow about like a power of `1 / (1 - rate / peak)`. So `l
 interpolated linearly against `-log(1 - rate / peak)`.
 
 The error of an interpolated value has two parts: the noise of both points, and the unknown shape
-of the curve between them. docs/internals/statistics.md gives the coverage of the intervals.
+of the curve between them. docs/internals/statistics.md#reading-a-curve gives the coverage of the
+intervals.
 """
 
 import math

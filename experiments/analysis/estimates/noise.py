@@ -7,7 +7,7 @@ and an assumed variance, the *prior*, which counts as one more repeat.
 A point that was repeated to reach a precision keeps the interval from `precision` instead. Its
 repeats ended when they happened to agree, which that interval allows for.
 
-docs/internals/statistics.md gives the error rates.
+docs/internals/statistics.md#whether-two-values-differ gives the error rates.
 """
 
 import math

@@ -104,7 +104,7 @@ class Script(msgspec.Struct, frozen=True, kw_only=True, forbid_unknown_fields=Tr
     first_ms: Annotated[float, Meta(ge=0)] = 0.0
     """Return only the first ms of the play, without a verdict, which is faster; 0 = all."""
     faults: Annotated[str, Meta(max_length=4000)] = ""
-    """In the language of docs/guides/faults.md. Times are in seconds since the load began."""
+    """As in docs/guides/faults.md#schedule-syntax. Times are in seconds since the load began."""
     lose: Annotated[str, Meta(max_length=4000)] = ""
     """Messages to lose: the protocol and the number of each, such as `jpaxos 17, spaxos 3`."""
     delay: Annotated[str, Meta(max_length=4000)] = ""
