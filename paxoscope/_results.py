@@ -29,6 +29,8 @@ from experiments.errors import InputError
 from experiments.runner.outcome import print_outcome
 from experiments.schema.points import POINT, varying_settings
 from experiments.schema.validity import has_failed, is_unsafe
+from experiments.suite.definition import PERCENTILE_COLUMNS
+from experiments.suite.run_config import one_of
 from experiments.terminal import Terminal, visible
 from experiments.text.headline import headline_of
 from experiments.text.methods.paragraph import methods_paragraph
@@ -112,6 +114,7 @@ class Results:
         by_load: bool = False,
         p99_limit_ms: float | None = None,
         rate_rps: float | None = None,
+        percentile: str = "",
     ) -> pd.DataFrame:
         """Return the comparison table, which the dashboard, the report and the terminal show.
 
@@ -148,6 +151,8 @@ class Results:
             p99_limit_ms: With `load = "auto"`, compare the highest rates within this limit instead
                 of the suite's. 0 compares the peaks.
             rate_rps: With `load = "auto"`, compare the latencies at this request rate.
+            percentile: The percentile that `notes` covers beside the median, such as "p95". By
+                default, the suite's.
 
         Example:
             >>> results = paxoscope.run("demo", backend="simulation", case="100 Mbit/s hosts",
@@ -155,9 +160,15 @@ class Results:
             >>> results.table()[["protocol", "vs_protocol_direction"]].values.tolist()
             [['jpaxos', ''], ['spaxos', 'better']]
         """
-        check_single_values(subject=subject, measure=measure, by_load=by_load)
+        check_single_values(
+            subject=subject, measure=measure, by_load=by_load, percentile=percentile
+        )
+        if percentile and percentile not in PERCENTILE_COLUMNS:
+            raise InputError(f"percentile {percentile!r}: {one_of(percentile, PERCENTILE_COLUMNS)}")
         sweep = self._sweep.at(OperatingPoint.given(p99_limit_ms, rate_rps))
-        return table_frame(sweep, sweep.table(subject, measure), by_load=by_load)
+        return table_frame(
+            sweep, sweep.table(subject, measure), by_load=by_load, percentile=percentile
+        )
 
     def with_baseline(self, baseline: "Results") -> "Results":
         """Return these results and a baseline as one sweep, which also varies the `folder`.

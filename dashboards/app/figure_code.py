@@ -53,6 +53,7 @@ def table_code(shown: ShownSweep) -> str:
     """Return a program that prints the table of a view."""
     question, chosen = shown.table.question, shown.operating_point
     options = {"subject": question.subject, "measure": question.measure}
+    options["percentile"] = shown.view.percentile
     arguments = (options | (chosen.options if chosen else {})).items()
     call = ", ".join(f"{key}={value!r}" for key, value in arguments if value != "")
     lines = [*_lines_to_load(shown.sweep), f"table = results.table({call})", "print(table)\n"]

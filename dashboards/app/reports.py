@@ -56,7 +56,7 @@ def _report(results: ResultIndex, view: SweepView) -> str:
 def _table(results: ResultIndex, ending: str, view: SweepView) -> str:
     shown = result_views.exactly(results, view)
     if ending == "csv":
-        return to_csv(table_frame(shown.sweep, shown.table))
+        return to_csv(table_frame(shown.sweep, shown.table, percentile=shown.percentile))
     return shown_as_latex(shown.headline, shown.texts())
 
 

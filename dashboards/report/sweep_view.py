@@ -67,7 +67,7 @@ class SweepView:
         for kind, key in NUMBER_PARAMETERS.items():
             try:
                 if given.get(key):
-                    numbers[kind] = _read_number(key, given[key])
+                    numbers[kind] = _read_in_range(key, given[key])
             except InputError as error:
                 refusals[kind] = str(error)
         if "at" not in given and given.get(NUMBER_PARAMETERS[At.LIMIT]) in ("0", "0.0"):
@@ -118,17 +118,21 @@ class SweepView:
         return [self.folder, self.baseline] if self.baseline else [self.folder]
 
 
+def read_number(key: str, text: str) -> float:
+    """Read a setting or a measure as `--set` does, such as "1,200" or "2k". Raise InputError."""
+    try:
+        return float(parse_number(text, setting_unit(key)))
+    except ValueError as error:
+        raise InputError(f"{quoted(text)}: {error}; for example, write 62.5 or 1,200") from error
+
+
 def _last_values(query: str) -> dict[str, str]:
     given = parse_qs(query.removeprefix("?"), keep_blank_values=True)
     return {key: values[-1] for key, values in given.items()}
 
 
-def _read_number(key: str, text: str) -> float:
-    """Read a limit or a rate as `--set` does, such as "1,200" or "2k". Raise InputError."""
-    try:
-        number = float(parse_number(text, setting_unit(key)))
-    except ValueError as error:
-        raise InputError(f"{quoted(text)}: {error}; for example, write 62.5 or 1,200") from error
+def _read_in_range(key: str, text: str) -> float:
+    number = read_number(key, text)
     if not _LOWEST <= number <= _HIGHEST:
         raise InputError(f"{quoted(text)}: must be from {_LOWEST} to 1 billion")
     return number

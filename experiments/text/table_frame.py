@@ -3,25 +3,22 @@
 import pandas as pd
 
 from experiments.analysis.comparison_table.frame import as_frame
-from experiments.analysis.comparison_table.marks import Marking
 from experiments.analysis.comparison_table.table import ComparisonTable
 from experiments.analysis.sweep import Sweep
-from experiments.schema.measures import MEDIAN, THROUGHPUT
-from experiments.suite.definition import PERCENTILE_COLUMNS
 from experiments.text.caveats import marked_caveats, queueing_caveats, sweep_caveats
 from experiments.text.missing_values import missing_caveats
-from experiments.text.names import Names
-from experiments.text.text_table import bottleneck_text
+from experiments.text.text_table import bottleneck_text, marks_shown
 
 
-def table_frame(sweep: Sweep, table: ComparisonTable, *, by_load: bool = False) -> pd.DataFrame:
-    """Return `as_frame` with two columns in words: `limited_by_text` and `notes`."""
+def table_frame(
+    sweep: Sweep, table: ComparisonTable, *, by_load: bool = False, percentile: str = ""
+) -> pd.DataFrame:
+    """Return `as_frame` with two columns in words: `limited_by_text` and `notes`.
+
+    The notes cover the columns that a page shows with a `percentile`, by default the sweep's.
+    """
     rows = table.unfolded if by_load else table.rows
-    marking, names, main = Marking(table, rows), Names(table), table.question.measure
-    measures = dict.fromkeys([main, THROUGHPUT, *PERCENTILE_COLUMNS.values()])
-    columns = [marking.of_measure(each) for each in measures if each in table.points]
-    for measure in dict.fromkeys([main, THROUGHPUT, MEDIAN]):
-        columns += [marking.of_ratios(each, measure) for _, each in names.ratios(rows, measure)]
+    columns = marks_shown(table, rows, percentile or sweep.percentile)
     by_reason = {each.reason: each for each in marked_caveats(sweep, table, rows, columns)}
     of_all_rows = [*sweep_caveats(sweep, table), *queueing_caveats(table)]
     notes = []

@@ -172,6 +172,13 @@ def text_table_of(
     )
 
 
+def marks_shown(table: ComparisonTable, rows: Sequence[Row], percentile: str) -> list[ColumnMarks]:
+    """Return the marks of each column of numbers that `text_table_of` gives some rows."""
+    return [
+        each.marks for each in _Columns(table, rows, PERCENTILE_COLUMNS[percentile]) if each.marks
+    ]
+
+
 def _unfolded_cell(column: Column, row: Row) -> Text:
     """Return a cell of an unfolded row, whose load takes the place of its protocol."""
     if column.role == "protocol":

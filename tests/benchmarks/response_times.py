@@ -22,7 +22,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from itertools import product
 from pathlib import Path
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
 import numpy as np
 import pandas as pd
@@ -43,11 +43,13 @@ SWEEPS = {
 LARGE = "2000_runs"
 """Copies of the runs of gain_and_price, at 31 request sizes with 5 repeats each."""
 
-PARTS = ("page", "figure", "report")
+PARTS = ("page", "other-pages", "figure", "report")
 
 _RATES_RPS = (270, 180, 700, 240, 950, 130)
 """Each is nearest to another run than the one before, so the cards change, too."""
 _PERCENTILES = ("p95", "p99.9")
+
+_OTHER_PAGES = ("New sweep", "Runs", "Sweeps", "Design")
 
 _QUIET_MS = 500
 """A page is redrawn once it has neither waited for the server nor changed for this long."""
@@ -62,7 +64,7 @@ window.fetch = (address, options) => {
     return plainFetch(address, options).finally(() => { watched.pending--; touch(); });
 };
 new MutationObserver(changes => {
-    if (changes.some(each => each.target.closest?.('#page'))) touch();
+    if (changes.some(each => each.target.closest?.('#page, [role=dialog]'))) touch();
 }).observe(document, {childList: true, subtree: true});
 for (const kind of ['click', 'keydown'])
     addEventListener(kind, () => { touch(); watched.begunAt = watched.changedAt; }, true);
@@ -79,6 +81,9 @@ for line in sys.stdin:
     results.figure(line.strip())
     print(time.perf_counter() - wall_s, time.process_time() - cpu_s, flush=True)
 """
+
+
+T = TypeVar("T")
 
 
 class Took(NamedTuple):
@@ -153,11 +158,7 @@ def _enlarge(source: Path, folder: Path) -> None:
 
 def time_pages(checkouts: Sequence[Checkout], root: Path, rounds: Mapping[str, int]) -> None:
     """Print the times of each kind of change on the page "Results"."""
-    with ExitStack() as stack:
-        serve = "-m", "tests.benchmarks.dashboard", "--serve", root
-        servers = [stack.enter_context(each.python(*serve)) for each in checkouts]
-        browser = stack.enter_context(chromium())
-        tabs = [_Tab(browser, server) for server in servers]
+    with _tabs(checkouts, root) as tabs:
         for name, count in rounds.items():
             for kind, change in _CHANGES.items():
                 are_offered = [tab.offers(name, kind) for tab in tabs]
@@ -165,6 +166,29 @@ def time_pages(checkouts: Sequence[Checkout], root: Path, rounds: Mapping[str, i
                 if all(are_offered):
                     times = [[tab.time(change, number) for tab in tabs] for number in numbers]
                     _print(name, f"new {kind}", times)
+
+
+def time_other_pages(checkouts: Sequence[Checkout], root: Path, rounds: Mapping[str, int]) -> None:
+    """Print the times to open a run beside the table of "Runs", and to open each other page."""
+    with _tabs(checkouts, root) as tabs:
+        for name, count in rounds.items():
+            for tab in tabs:
+                tab.open(f"runs?folders={name}", ".ag-row")
+            times = [[tab.time(_open_run, number) for tab in tabs] for number in range(count)]
+            _print(name, "open a run", times)
+        for tab in tabs:
+            tab.open("sweeps", "nav a")
+        for title in _OTHER_PAGES:  # A second visit would come from a cache.
+            _print("", f"open {title}", [[tab.time(_follow_link, title) for tab in tabs]])
+
+
+@contextmanager
+def _tabs(checkouts: Sequence[Checkout], root: Path) -> Iterator[list["_Tab"]]:
+    with ExitStack() as stack:
+        serve = "-m", "tests.benchmarks.dashboard", "--serve", root
+        servers = [stack.enter_context(each.python(*serve)) for each in checkouts]
+        browser = stack.enter_context(chromium())
+        yield [_Tab(browser, server) for server in servers]
 
 
 class _Tab:
@@ -179,17 +203,21 @@ class _Tab:
         self._page.set_default_timeout(300_000)
         self._page.add_init_script(_WATCH)
 
+    def open(self, path: str, selector: str) -> None:
+        """Load a page, and wait until it has an element and is drawn."""
+        self._page.goto(self._address + path)
+        self._page.locator(selector).first.wait_for()
+        self._page.wait_for_function(_IS_REDRAWN, polling=100)
+
     def offers(self, name: str, kind: str) -> bool:
         """Open a sweep, and return whether its page has the control for a kind of change."""
-        self._page.goto(f"{self._address}?folder={name}{'&at=rate' if kind == 'rate' else ''}")
-        self._page.locator("#comparison table").wait_for()
-        self._page.wait_for_function(_IS_REDRAWN, polling=100)
+        self.open(f"?folder={name}{'&at=rate' if kind == 'rate' else ''}", "#comparison table")
         return self._page.get_by_label(_CONTROLS[kind], exact=True).count() > 0
 
-    def time(self, change: Callable[[Page, int], None], number: int) -> Took:
-        """Make the change with this number, and wait until the page is redrawn."""
+    def time(self, change: Callable[[Page, T], None], argument: T) -> Took:
+        """Make a change, and wait until the page is redrawn."""
         before_s = sum(self._server.cpu_times()[:2])
-        change(self._page, number)
+        change(self._page, argument)
         self._page.wait_for_function(_IS_REDRAWN, polling=100)
         wall_ms = self._page.evaluate("() => watched.changedAt - watched.begunAt")
         return Took(wall_ms / 1e3, sum(self._server.cpu_times()[:2]) - before_s)
@@ -215,6 +243,18 @@ def _set_percentile(page: Page, number: int) -> None:
 
 
 _CHANGES = {"rate": _set_rate, "measure": _set_measure, "percentile": _set_percentile}
+
+
+def _open_run(page: Page, number: int) -> None:
+    if number:
+        page.get_by_role("dialog").get_by_label("Close").click()
+        page.get_by_role("dialog").wait_for(state="hidden")
+    page.locator(f".ag-row[row-index='{number}'] [col-id=protocol]").click()
+    page.get_by_text("Open as a page").wait_for()
+
+
+def _follow_link(page: Page, title: str) -> None:
+    page.get_by_role("navigation").get_by_text(title, exact=True).click()
 
 
 def time_figures(checkouts: Sequence[Checkout], root: Path, rounds: Mapping[str, int]) -> None:
@@ -279,7 +319,8 @@ def main() -> None:
         names = arguments.sweep or sorted(found, reverse=True)
         rounds = {name: 1 if name == LARGE else arguments.rounds for name in names}
         print(f"{'seconds':33} wall: old   new  ratio  CPU: old   new  ratio")
-        for part, measure in zip(PARTS, (time_pages, time_figures, time_reports), strict=True):
+        measures = time_pages, time_other_pages, time_figures, time_reports
+        for part, measure in zip(PARTS, measures, strict=True):
             if part in (arguments.only or PARTS):
                 measure(checkouts, root, rounds)
 

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+import paxoscope
 from dashboards.app.figure_table import figure_to_table
 from dashboards.app.pages import results
 from dashboards.app.result_index import ResultIndex
@@ -80,7 +81,7 @@ def simulate_into(folder: Path, suite: Suite, failing: int | None = None) -> Non
 
 def assert_all_are_drawn(folder: Path) -> None:
     runs = store.read_runs(folder)
-    for name in figures.names(folder, runs):
+    for name in paxoscope.Results(folder, runs).figures:
         traces = figures.figure(folder, name, runs).data
         assert any(trace.meta != PLACEHOLDER for trace in traces), name
     index = ResultIndex(folder.parent)
@@ -101,7 +102,7 @@ def test_reads_are_drawn_if_the_fewest_clients_are_a_load_below_the_peak(tmp_pat
     simulate_into(
         tmp_path / "laws", suite_of(base, {"reads_from": ["log", "leader"]}, has_peaks=True)
     )
-    assert "reads_and_writes" in figures.names(tmp_path / "laws")
+    assert "reads_and_writes" in paxoscope.load(tmp_path / "laws").figures
     assert_all_are_drawn(tmp_path / "laws")
 
 
@@ -134,7 +135,7 @@ def overloaded(tmp_path: Path) -> Path:
 
 @pytest.mark.long
 def test_no_empty_latency_figure_is_offered_if_all_points_are_overloaded(overloaded: Path) -> None:
-    assert "throughput_by_clients" in figures.names(overloaded)
+    assert "throughput_by_clients" in paxoscope.load(overloaded).figures
     assert_all_are_drawn(overloaded)
 
 

@@ -140,7 +140,11 @@ def assert_in_csv(table: TextTable, csv: str) -> None:
             elif column.role == "ratio" and number:
                 bounds: Any = ("exact", "at least", "at most")
                 assert number[0] in [times_text(r, bound) for r in ratios for bound in bounds]
-    assert all(each.label in " ".join(frame["notes"].dropna()) for each in table.caveats)
+    notes = "; ".join(frame["notes"].dropna())
+    for label in sorted({each.label for each in table.caveats}, key=len, reverse=True):
+        assert label in notes
+        notes = notes.replace(label, "")
+    assert not re.search(r"\w", notes), "a note is not on the screen"
 
 
 @pytest.mark.system

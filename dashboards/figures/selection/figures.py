@@ -33,20 +33,15 @@ BY_NAME_ONLY = (
     "latency_distribution",
     "service_by_host",
 )
-"""Figures that `figure` draws on request, even if `names` leaves them out."""
-
-
-def names(folder: Path, runs: pd.DataFrame | None = None) -> list[str]:
-    """Return the names of the figures that apply to a result folder, or some of its runs.
-
-    The figures of the first screen come first, and then the others of the report. The list is
-    empty if no run is valid. Raises ResultsError if the runs cannot be read.
-    """
-    return names_of(Sweep(read_runs(folder) if runs is None else runs, folder))
+"""Figures that `figure` draws on request, even if `names_of` leaves them out."""
 
 
 def names_of(sweep: Sweep) -> list[str]:
-    """Return the `names` for a sweep that has a folder."""
+    """Return the names of the figures that apply to a sweep that has a folder.
+
+    The figures of the first screen come first, and then the others of the report. The list is
+    empty if no run is valid.
+    """
     return list(dict.fromkeys(plot.__name__ for plot in _suitable(sweep)))
 
 
@@ -57,7 +52,7 @@ def figure(
     view: View | None = None,
     **options: object,
 ) -> go.Figure:
-    """Draw a figure of a result folder, or of some of its runs; by default the first of `names`.
+    """Draw a figure of a result folder, or of some of its runs; by default the main one.
 
     Without a `view`, its fields can be among the `options`, like an `OperatingPoint`'s. Raises
     InputError if they or the figure do not apply, or ResultsError if a table cannot be read.
@@ -88,7 +83,7 @@ def figure_of(
 
 
 def _suitable(sweep: Sweep) -> Iterator[theme.FigureType[...]]:
-    """Yield the figures of `names`, some repeatedly. The later ones take longer to decide."""
+    """Yield the figures of `names_of`, some repeatedly. The later ones take longer to decide."""
     points = sweep.all_points
     if points.empty:
         return

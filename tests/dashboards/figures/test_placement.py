@@ -130,7 +130,7 @@ def shown_on_pages(root: Path, name: str) -> list[bool]:
         "placement" in graphs(run.layout(results, f"folder={name}&run={run_id}")),
         "point-placement" in graphs(panel),
         f"<h2>{placement.title}</h2>" in report,
-        "placement" in figures.names(root / name),
+        "placement" in paxoscope.load(root / name).figures,
     ]
 
 

@@ -7,6 +7,7 @@ from pathlib import Path
 import pandas as pd
 import pytest
 
+import paxoscope
 from dashboards.figures.drawing.grid import PLACEHOLDER
 from dashboards.figures.selection import figures
 from experiments.analysis.estimates.points import aggregate_repeats
@@ -27,7 +28,7 @@ def test_the_figures_of_the_report_come_first(
     tmp_path: Path,
 ) -> None:
     write_results(tmp_path, runs_of(replicas=(3, 5), clients=(1, 100)))
-    assert figures.names(tmp_path) == [
+    assert paxoscope.load(tmp_path).figures == [
         "throughput",
         "latency",
         "host_usage",
@@ -46,7 +47,7 @@ def test_a_sweep_of_clients_in_both_backends_is_drawn_by_clients(tmp_path: Path)
     runs = runs_of(replicas=(3,), clients=(1, 100)).assign(capacity_rps=1e6)
     simulated = runs.assign(backend="simulation", run_id=runs["run_id"] + "-simulated")
     write_results(tmp_path, pd.concat([runs, simulated], ignore_index=True))
-    names = figures.names(tmp_path)
+    names = paxoscope.load(tmp_path).figures
     assert "throughput_by_clients" in names
     assert "capacity_and_throughput" not in names
 
@@ -76,7 +77,7 @@ def test_every_listed_figure_can_be_drawn(
 ) -> None:
     runs, tables = results()
     write_results(tmp_path, runs, **tables)
-    for name in figures.names(tmp_path):
+    for name in paxoscope.load(tmp_path).figures:
         assert any(each.meta != PLACEHOLDER for each in figures.figure(tmp_path, name).data), name
 
 
@@ -93,7 +94,7 @@ def test_a_figure_that_does_not_apply_is_refused_with_the_valid_choices(tmp_path
 
 def test_without_valid_runs_there_is_no_figure(tmp_path: Path) -> None:
     write_results(tmp_path, failed(runs_of(("jpaxos",), (3,), (1,), 1), 0, outcome="broken"))
-    assert figures.names(tmp_path) == []
+    assert paxoscope.load(tmp_path).figures == []
     with pytest.raises(ValueError, match="no run is valid, so there is nothing to draw"):
         figures.figure(tmp_path, "throughput_by_clients")
 

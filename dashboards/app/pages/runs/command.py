@@ -11,9 +11,11 @@ from typing import Any
 
 import pandas as pd
 
+from dashboards.app.pages.runs import earlier_points
 from dashboards.app.pages.runs.figure_menu import Selection
 from experiments.analysis import rows_of
 from experiments.schema import CHOSEN, as_asked, at_rates, has_rates
+from experiments.schema.rows import IN_LAST_SUITE
 from experiments.suite import AUTO
 from experiments.text import rerun_command
 
@@ -27,23 +29,36 @@ Design = tuple[Any, ...]
 
 
 def commands(chosen: Selection) -> str:
-    """Return a line for each folder, or several if its designs were selected at other rates."""
+    """Return a line for each folder, or several if one would plan points that were not run."""
     names = chosen.points["folder"].unique()
     lines = []
     for name in names:
-        points = chosen.results.points([name])  # Their cases are not labelled with folders.
-        keys = [key for key in chosen.results.origins([name]).asked if key not in _NOT_SETTINGS]
-        parts = list(_overrides(points, points[points.index.isin(chosen.points.index)], keys))
+        parts = list(_overrides_in(chosen, name))
         out = f"again/{name}" if len(names) > 1 else "again"
         for number, overrides in enumerate(parts, start=1):
             own_out = f"{out}/{number}" if len(parts) > 1 else out
             command = ["run", str(chosen.folders[name] / "suite.toml"), "--out", own_out]
             for key, values in overrides.items():
                 command += ["--set", f"{key}={_spelled(values)}"]
-            if _RATE in overrides and has_rates(points):  # A rate would replace a chosen load.
-                command += ["--set", f"load={AUTO}"]
             lines.append(rerun_command(chosen.results.runs([name]), command))
     return "\n".join(lines)
+
+
+def _overrides_in(chosen: Selection, name: str) -> Iterator[dict[str, list[Any]]]:
+    """Yield the overrides for a folder's last suite, and then for points of earlier suites."""
+    runs = chosen.results.runs([name])
+    points = chosen.results.points([name])  # Their cases are not labelled with folders.
+    is_of_last = points.index.isin(runs.loc[runs[IN_LAST_SUITE], "point"])
+    if not is_of_last.any():  # Without a run of the last suite, nothing tells them apart.
+        is_of_last = ~is_of_last
+    last, earlier = points[is_of_last], points[~is_of_last]
+    keys = [key for key in chosen.results.origins([name]).asked if key not in _NOT_SETTINGS]
+    if len(selected := last[last.index.isin(chosen.points.index)]):
+        for each in _overrides(last, selected, keys):
+            # A rate would replace a chosen load.
+            yield each | ({"load": [AUTO]} if _RATE in each and has_rates(last) else {})
+    if len(selected := earlier[earlier.index.isin(chosen.points.index)]):
+        yield from earlier_points.overrides_of(selected, earlier, last)
 
 
 def _overrides(

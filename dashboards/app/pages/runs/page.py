@@ -21,7 +21,7 @@ import dash_mantine_components as dmc
 from dash import ALL, ClientsideFunction, Dash, Input, Output, State, ctx, dcc, html, no_update
 from dash.exceptions import PreventUpdate
 
-from dashboards.app import activity, following
+from dashboards.app import activity, following, typed_numbers
 from dashboards.app.command_controls import preliminary
 from dashboards.app.components import (
     conditions_line,
@@ -148,6 +148,7 @@ def connect(app: Dash, results: ResultIndex) -> None:
         Input("runs-table", "rowData"),
     )
     controls.connect(app)
+    typed_numbers.connect(app)
     for_paper.connect(app, partial(_selection, results), _VIEW)
     updates.connect(app, results)
     _connect_folders(app, results)

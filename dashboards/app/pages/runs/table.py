@@ -18,6 +18,7 @@ import dash_ag_grid as dag
 import msgspec
 import pandas as pd
 
+from dashboards.app import typed_numbers
 from dashboards.app.figure_table import to_csv
 from dashboards.app.pages.current_run import describe
 from dashboards.app.pages.runs_state import PROTOCOL, SETTINGS, RunsState
@@ -96,7 +97,7 @@ def grid(results: ResultIndex, state: RunsState, rows: Sequence[Mapping[str, Any
             "headerHeight": 36,
             "pinnedTopRowData": running_rows(results, state.folders),
         },
-        eventListeners={"cellKeyDown": ["openOnEnter(params)"]},
+        eventListeners={"cellKeyDown": ["openOnEnter(params)"], **typed_numbers.LISTENERS},
         getRowId="params.data.id",
         filterModel=state.filter_model,
         selectedRows={"ids": list(state.ticked)},
@@ -196,7 +197,7 @@ def columns(results: ResultIndex, state: RunsState) -> list[dict[str, Any]]:
             "field": measure.column,
             "headerName": measure.heading,
             "headerTooltip": f"{measure.label}: {measure.meaning}",
-            "filter": "agNumberColumnFilter",
+            **typed_numbers.number_filter(measure.column),
             "minWidth": max(
                 _measure_width_pixels(runs.get(measure.column)), _heading_pixels(measure.heading)
             ),
@@ -224,7 +225,7 @@ def columns(results: ResultIndex, state: RunsState) -> list[dict[str, Any]]:
         *chosen,
         {
             "field": "repeats",
-            "filter": "agNumberColumnFilter",
+            **typed_numbers.number_filter("repeats"),
             "minWidth": _heading_pixels("Repeats"),
         },
         {"field": "note", "tooltipField": "note", "minWidth": 140, "width": 330},
@@ -284,7 +285,7 @@ def _setting_column(key: str, closed_loop: str = "") -> dict[str, Any]:
         "field": key,
         "headerName": SETTINGS[key].title,
         "minWidth": _heading_pixels(SETTINGS[key].title),
-        "filter": "agNumberColumnFilter",
+        **typed_numbers.number_filter(key),
         "valueFormatter": {"function": f"measured(params.value{text})"},
     }
 

@@ -74,6 +74,24 @@ def test_the_command_sets_no_chosen_setting_and_no_unmeasured_rate(
     assert len({words[4] for words in lines}) == len(lines), "each has its own folder"
 
 
+def test_a_filter_reads_numbers_as_the_command_line_does(
+    browser: Browser, results: ResultIndex
+) -> None:
+    with open_site(browser, results.root) as site:
+        page = site.open("/runs", folders="curves")
+        page.locator(f".ag-header-cell[col-id={RATE}] .ag-header-cell-filter-button").click()
+        field, count = page.get_by_label("Filter Value").first, page.locator("#runs-count")
+        field.press_sequentially("0.7k")
+        expect(count).to_contain_text("1 of ")
+        expect(field).to_have_value("0.7k")
+        field.fill("62,5")
+        expect(page.locator(".ag-menu").get_by_role("alert")).to_contain_text("62,5")
+        expect(count).not_to_contain_text(" of ")
+        field.fill("100 requests/s")
+        expect(count).to_contain_text("2 of ")
+        expect(page.locator(".ag-menu").get_by_role("alert")).to_have_count(0)
+
+
 def test_the_switch_shows_chosen_settings_and_no_heading_breaks_inside_a_word(
     browser: Browser, results: ResultIndex
 ) -> None:
