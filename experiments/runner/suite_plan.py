@@ -65,7 +65,7 @@ def _missing_runs(suite: Suite, stored: StoredRuns, tried: Collection[str] = ())
         return PrecisionPlan(suite, rows_of(runs, stored), {run.run_id for run in unfinished})
     simulated = [run for run in unfinished if run.config.backend == "simulation"]
     live = [run for run in unfinished if run.config.backend != "simulation"]
-    return GridPlan(suite, simulated + _largest_first(live) if live else simulated)
+    return GridPlan(suite, simulated + _largest_first(_by_host_count(live)) if live else simulated)
 
 
 def searches_of(suite: Suite, answers: Answers) -> PeakPlan:
@@ -178,6 +178,20 @@ def rows_of(runs: Sequence[RunSpec], results: StoredRuns) -> dict[str, Run]:
     rows = results.rows()
     ids = stored_ids(runs, results)
     return {run_id: rows[stored] for run_id, stored in ids.items() if stored}
+
+
+def _by_host_count(runs: Sequence[RunSpec]) -> list[RunSpec]:
+    """Order each repeat by host count, downwards and upwards in turn. Equal counts stay shuffled.
+
+    So few actors are started twice, the runs that a speedup compares are neighbours, and a steady
+    drift of the machine still favours no host count.
+    """
+
+    def turn(run: RunSpec) -> tuple[int, int]:
+        hosts = run.config.replicas
+        return run.repeat, hosts if run.repeat % 2 else -hosts
+
+    return sorted(runs, key=turn)
 
 
 def _largest_first(runs: Sequence[RunSpec]) -> list[RunSpec]:

@@ -62,6 +62,13 @@ def test_the_live_run_with_the_most_actors_starts_first() -> None:
     assert plan.ask({"ray"}).config.replicas == 11
 
 
+def test_live_repeats_pass_through_the_host_counts_downwards_and_upwards_in_turn() -> None:
+    axes = {"replicas": [3, 5, 7], "protocol": ["jpaxos", "spaxos"]}
+    runs = new_plan(Suite(name="s", repeats=3, axes=axes)).ready()
+    down = [7, 7, 5, 5, 3, 3]
+    assert [run.config.replicas for run in runs] == down + down[::-1] + down
+
+
 def test_a_trial_stands_for_the_rest_of_its_search_and_the_runs_at_the_peak() -> None:
     live, simulated = new_plan(replace(PEAK, repeats=2, loads_below_peak=4)).forecast()
     assert (live.runs, simulated.runs) == (2 * 5, 2 * 5)
