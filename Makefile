@@ -153,6 +153,8 @@ reference: .venv/ready ## Write docs/reference from the declarations in the code
 measurement: .venv/ready ## Measure real hosts anew, as root, and store that with the package
 	rm -rf build/measurement
 	$(BIN)/paxoscope reproduce measured --quick --out build/measurement
+	$(BIN)/paxoscope reproduce measured --quick --out build/measurement \
+		--figure real_links --figure real_unloaded --figure real_crashes
 	$(BIN)/python -m docs.generator.measurement build/measurement
 
 scorecard: .venv/ready ## Validate the model anew, and store the errors that the product and the manual state

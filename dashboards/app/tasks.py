@@ -51,7 +51,7 @@ _OPTIONS = {
 }
 """The options that each reproduction stores, apart from the hardware, which its command checks."""
 
-_MEASUREMENT_S = 600.0
+_MEASUREMENT_S = 300.0
 """The usual duration. Only the command knows better, once it has surveyed the hardware."""
 
 

@@ -41,6 +41,7 @@ from experiments.reproduction.real_hosts.descriptions import describe_hardware
 from experiments.reproduction.real_hosts.place import MODELLED_PLACES
 from experiments.reproduction.real_hosts.stored import hardware_of, runs_by_suite
 from experiments.reproduction.real_hosts.suites import why_left_out
+from experiments.reproduction.selection import measured_figures
 from experiments.schema import is_valid
 from experiments.storage import RUNS_FILE
 from experiments.storage.reproduction_files import MESSAGES, Score, known_options, runs_of_suite
@@ -112,8 +113,10 @@ def _has_results(folder: Path, figure: Figure) -> bool:
 def expected_figures(folder: Path) -> list[str]:
     """Return the ids of the figures that a reproduction has once it is complete."""
     hardware = hardware_of(folder)
-    left_out = why_left_out(hardware).keys() if hardware else set[str]()
-    figure_ids = evaluation_of(folder).figures_for(quick=is_quick(folder))
+    if hardware is None:
+        return evaluation_of(folder).figures_for(quick=is_quick(folder))
+    left_out = why_left_out(hardware).keys()
+    figure_ids = measured_figures(folder, hardware, quick=is_quick(folder))
     return [name for name in figure_ids if left_out.isdisjoint(FIGURES[name].suites)]
 
 

@@ -14,9 +14,12 @@ from experiments.reproduction.measure import MeasurementPlan, machine_warnings
 from experiments.reproduction.of_real_hosts import PREFIX, why_not_testable
 from experiments.reproduction.readings import Points
 from experiments.reproduction.real_hosts.descriptions import describe_hardware, describe_hosts
-from experiments.reproduction.real_hosts.hardware import HOST_COUNTS, Setup, are_too_small
+from experiments.reproduction.real_hosts.hardware import HOST_COUNTS, Setup
 from experiments.reproduction.real_hosts.stored import runs_by_suite, summarise
 from experiments.runner.progress.machine_pace import least_slowness
+from experiments.runner.progress.time_estimate import expected_s
+from experiments.runner.survey.cpu_quota import are_too_small
+from experiments.suite.measured_suites import LINKS
 from experiments.terminal import Terminal, numbers, titled_table
 from experiments.testbed.testbed import is_on_own_test_bed
 
@@ -69,9 +72,9 @@ def _show(ended: Reproduction, console: Terminal) -> int:
 
 
 def _print_plan(plan: MeasurementPlan, console: Terminal) -> None:
-    runs = counted(sum(map(len, plan.missing.values())), "run")
-    duration = format_duration(plan.total_s)
-    hosts_run = max(run.config.replicas for missing in plan.missing.values() for run in missing)
+    all_runs = [run for missing in plan.missing.values() for run in missing]
+    runs, duration = counted(len(all_runs), "run"), format_duration(expected_s(all_runs))
+    hosts_run = max(run.config.replicas for run in all_runs)
     hosts = describe_hosts(plan.hardware, hosts_run)
     console.print(Text(f"This measures {hosts}: {runs}, about {duration}.", "bold"), soft_wrap=True)
     table = titled_table("", "what", "hosts", *numbers("runs", "time"))
@@ -80,7 +83,7 @@ def _print_plan(plan: MeasurementPlan, console: Terminal) -> None:
             plan.suites[name].description,
             ", ".join(map(str, sorted({run.config.replicas for run in missing}))),
             str(len(missing)),
-            format_duration(plan.expected_s(name)),
+            format_duration(expected_s(missing)),
         )
     console.print(table)
     if plan.hardware.setup is Setup.SOFT_QUOTA and plan.hardware.hosts_max < max(HOST_COUNTS):
@@ -96,6 +99,8 @@ def _print_plan(plan: MeasurementPlan, console: Terminal) -> None:
             "underestimated.\n",
             style="yellow",
         )
+    if plan.hardware.has_test_bed and LINKS not in plan.wanted:
+        console.print(f"To test the link-bound claim, add --claim {PREFIX}leader-network.\n")
     reasons = why_not_testable(plan.hardware)
     if reasons:
         console.print(f"These hosts cannot test {listed(PREFIX + name for name in reasons)}.")

@@ -106,13 +106,11 @@ def run_and_judge(
     wanted: Sequence[str],
     judge: Callable[[Points], list[Score]],
     prepare: Callable[[Suite], None] = lambda _: None,
-    time_factor: float = 1.0,
 ) -> Reproduction:
     """Run the `wanted` suites into a folder, and judge the claims after each.
 
     Claims also use any other `suites` that earlier commands have finished. A wanted name that is
-    not among `suites` is not run. `prepare` is called before each suite. See `Command` for
-    `time_factor`.
+    not among `suites` is not run. `prepare` is called before each suite.
     """
     by_path = {folder / suite_name: suite for suite_name, suite in suites.items()}
     to_run = {path: suite for path, suite in by_path.items() if path.name in wanted}
@@ -123,7 +121,7 @@ def run_and_judge(
     }
     _note_command(folder)
     has_succeeded = True
-    with Command(name, folder, console, address=address, time_factor=time_factor) as command:
+    with Command(name, folder, console, address=address) as command:
         command.plan(to_run)
         scores = _store(folder, judge(points))
         for path, suite in to_run.items():

@@ -31,9 +31,7 @@ from experiments.reproduction.real_hosts import suites
 from experiments.reproduction.real_hosts.hardware import TEST_BED_MBIT_S, Hardware, Setup
 from experiments.reproduction.real_hosts.stored import HARDWARE_KEY, hardware_of, runs_by_suite
 from experiments.reproduction.real_hosts.survey import find_hardware
-from experiments.reproduction.selection import wanted_figures
-from experiments.runner.progress.machine_pace import slowness
-from experiments.runner.progress.time_estimate import expected_s
+from experiments.reproduction.selection import measured_figures, wanted_figures
 from experiments.runner.sweep import missing_runs
 from experiments.schema.validity import is_valid
 from experiments.suite import RunSpec, Suite, evaluations
@@ -41,12 +39,6 @@ from experiments.terminal import Terminal
 from experiments.testbed import network, testbed
 from experiments.testbed.network import UNLIMITED, Limits
 from experiments.testbed.testbed import OWN_TEST_BED_VARIABLE, is_on_own_test_bed
-
-_ACTORS_START_S = 5.0
-"""How long each repeat of a suite waits for new actors, on hosts with a whole core."""
-
-_LOCAL_ACTOR_START_S = 0.25
-"""The mean time per host and run to start and stop actors on two cores of the reference speed."""
 
 _ABOUT_THE_MACHINE = (
     "busy-machine", "starved-host", "saturated-machine", "changing-speed", "sleeping-cores",
@@ -89,21 +81,6 @@ class MeasurementPlan(NamedTuple):
         names = suites.on_test_bed(self.hardware).intersection(self.missing)
         return max(run.config.replicas for name in names for run in self.missing[name])
 
-    @property
-    def total_s(self) -> float:
-        """How long all missing runs take."""
-        return sum(map(self.expected_s, self.missing))
-
-    def expected_s(self, suite: str) -> float:
-        """Return how long the missing runs of a suite take, with new actors for each repeat."""
-        runs = self.missing[suite]
-        if self.hardware.setup is Setup.SOFT_QUOTA:  # Actors start on shared cores, unthrottled.
-            hosts = sum(run.config.replicas for run in runs)
-            at_once = min(self.hardware.cores, max(run.config.replicas for run in runs))
-            return expected_s(runs) + hosts * _LOCAL_ACTOR_START_S * slowness() * 2 / at_once
-        rounds = len({run.repeat for run in runs})
-        return expected_s(runs) + rounds * _ACTORS_START_S / self.hardware.host_cores
-
 
 def stored_measurement(
     figure_ids: Sequence[str],
@@ -123,6 +100,8 @@ def stored_measurement(
     hardware = hardware_of(folder)
     if hardware is None or (pin_cores and hardware.setup is not Setup.PINNED_CORES):
         return None
+    if not (figure_ids or claim_ids):
+        wanted_ids = measured_figures(folder, hardware, quick=quick)
     impossible = suites.why_left_out(hardware)
     wanted = [name for name in evaluations.suites_of(wanted_ids) if name not in impossible]
     options = {"quick": quick, "evaluation": evaluations.ON_REAL_HOSTS}
@@ -140,21 +119,12 @@ def plan_measurement(
 ) -> MeasurementPlan:
     """Find the hardware, and reserve a folder for it. Raise InputError."""
     wanted_ids = wanted_figures(evaluations.ON_REAL_HOSTS, figure_ids, claim_ids, quick=quick)
-    wanted = evaluations.suites_of(wanted_ids)
     name = name_of(evaluations.ON_REAL_HOSTS, quick=quick)
     folder = out or Path("results") / name
-    earlier = hardware_of(folder)
-    if pin_cores and earlier and earlier.setup is not Setup.PINNED_CORES:
-        raise InputError(f"{folder}: was begun without --pin-cores; choose another with --out")
-    if earlier and is_on_own_test_bed():
-        hardware = earlier
-    else:
-        hardware = find_hardware(address, earlier, pin_cores=pin_cores)
-    if earlier and (differences := earlier.differences(hardware)):
-        fields = listed(f"{name} = {getattr(earlier, name)}" for name in differences)
-        advice = "restore any lost nodes, or choose another folder with --out"
-        raise InputError(f"{folder}: was measured on other hardware, with {fields}; {advice}")
-    hardware = earlier or hardware
+    hardware = _hardware_for(folder, address, pin_cores=pin_cores)
+    if not (figure_ids or claim_ids):
+        wanted_ids = measured_figures(folder, hardware, quick=quick)
+    wanted = evaluations.suites_of(wanted_ids)
     options = {"quick": quick, "evaluation": evaluations.ON_REAL_HOSTS}
     lock_options(folder, {**options, HARDWARE_KEY: msgspec.to_builtins(hardware)})
     possible = suites.suites_for(hardware, quick=quick)
@@ -166,6 +136,22 @@ def plan_measurement(
     if plan.needs_test_bed:  # A folder that root has begun may be resumed without root.
         network.check_prerequisites()
     return plan
+
+
+def _hardware_for(folder: Path, address: str | None, *, pin_cores: bool) -> Hardware:
+    """Return the hardware that a folder began on, if it is still there, or else what is at hand."""
+    earlier = hardware_of(folder)
+    if earlier is None:
+        return find_hardware(address, pin_cores=pin_cores)
+    if pin_cores and earlier.setup is not Setup.PINNED_CORES:
+        raise InputError(f"{folder}: was begun without --pin-cores; choose another with --out")
+    if is_on_own_test_bed():
+        return earlier
+    if changed := earlier.differences(find_hardware(address, earlier.hosts_max)):
+        fields = listed(f"{name} = {getattr(earlier, name)}" for name in changed)
+        advice = "restore any lost nodes, or choose another folder with --out"
+        raise InputError(f"{folder}: was measured on other hardware, with {fields}; {advice}")
+    return earlier
 
 
 def run_on_test_bed(plan: MeasurementPlan, arguments: Sequence[str]) -> int:
@@ -181,8 +167,6 @@ def run_on_test_bed(plan: MeasurementPlan, arguments: Sequence[str]) -> int:
 
 def measure(plan: MeasurementPlan, address: str | None, console: Terminal) -> Reproduction:
     """Execute the missing runs that this process can run, and judge the claims."""
-    missing = [run for name in plan.missing_here for run in plan.missing[name]]
-    total_s = sum(map(plan.expected_s, plan.missing_here))
     elsewhere = plan.missing.keys() - plan.missing_here
     return run_and_judge(
         plan.name,
@@ -193,7 +177,6 @@ def measure(plan: MeasurementPlan, address: str | None, console: Terminal) -> Re
         wanted=[name for name in plan.wanted if name not in elsewhere],
         judge=partial(of_real_hosts.scorecard, plan.hardware),
         prepare=_set_limits,
-        time_factor=total_s / expected_s(missing) if missing else 1.0,
     )
 
 

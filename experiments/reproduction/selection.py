@@ -1,9 +1,12 @@
 """Turns the figures and claims that a user asks for into the figures of an evaluation."""
 
 from collections.abc import Collection, Sequence
+from pathlib import Path
 
 from experiments.errors import ArgumentError
 from experiments.reproduction.claims import CLAIMS, Claim
+from experiments.reproduction.real_hosts.hardware import Hardware
+from experiments.reproduction.real_hosts.suites import on_request
 from experiments.suite.evaluations import EVALUATIONS, FIGURES, ON_REAL_HOSTS
 
 
@@ -25,6 +28,13 @@ def wanted_figures(
         _check_known("claim", claim_id, claims)
         wanted += _figures_of(claims[claim_id])
     return list(dict.fromkeys(wanted)) or EVALUATIONS[evaluation].figures_for(quick=quick)
+
+
+def measured_figures(folder: Path, hardware: Hardware, *, quick: bool) -> list[str]:
+    """Return the figures of a measurement that names none, including all that it has begun."""
+    unasked = {name for name in on_request(hardware) if quick and not (folder / name).is_dir()}
+    figures = EVALUATIONS[ON_REAL_HOSTS].figures
+    return [name for name in figures if unasked.isdisjoint(FIGURES[name].suites)]
 
 
 def _check_known(what: str, name: str, known: Collection[str]) -> None:

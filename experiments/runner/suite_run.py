@@ -109,8 +109,8 @@ class Command:
     Pass all suites to `plan`, and then each to `run`, while the command is entered. `name` is shown
     in the terminal and in the dashboard. `address` and `parallel` are as in `run_suite`.
     `resume_with` is the command line that the user is told to run after an interruption.
-    `time_factor` scales the first estimate of the time, if the caller knows better. `is_tuning`
-    omits the line per run, and keeps the dashboard from resuming the folder as a full sweep.
+    `is_tuning` omits the line per run, and keeps the dashboard from resuming the folder as a full
+    sweep.
 
     A suite's record says that it is unfinished from its first run until `finish`. From the first
     run on, the folder also awaits no job any more.
@@ -125,7 +125,6 @@ class Command:
         address: str | None = None,
         parallel: int | None = None,
         resume_with: str | None = None,
-        time_factor: float = 1.0,
         is_tuning: bool = False,
     ) -> None:
         measuring_code.require_unedited()
@@ -142,7 +141,7 @@ class Command:
         """The missing runs of the suites that have not begun, by folder."""
         self._progress = CommandProgress(
             at_once=simulations_at_once(parallel, address),
-            pace=Pace(slowness(), time_factor),
+            pace=Pace(slowness()),
         )
         self._display = ProgressDisplay(console, name, self._progress, lists_runs=not is_tuning)
         self._monitor = ProgressWriter(folder, name, self._progress)

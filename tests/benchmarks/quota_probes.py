@@ -40,7 +40,7 @@ from actors.cluster.placement import PlacementConfig
 from actors.runtime.soft_quota import SoftQuota
 from actors.runtime.work_probe import _decode, _encode, _Message, probe_ms, usual_probe_ms
 from experiments.metrics.run_result import RunResult
-from experiments.reproduction.real_hosts import hardware, suites
+from experiments.reproduction.real_hosts import suites, survey
 from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.runner.sweep import with_bottleneck
 from experiments.suite.measured_suites import REPLICAS
@@ -85,6 +85,7 @@ def _with_candidate(actor_class: type[NodeActor], choice: Path) -> Any:
         from tests.benchmarks.quota_probes import PROBES
 
         quota = actor_class._create_quota(self)
+        assert quota
         name, usual_ms = choice.read_text().split()
         probe, reference_ms = PROBES[name], float(usual_ms)
         quota._speed = lambda: reference_ms / probe()
@@ -94,7 +95,7 @@ def _with_candidate(actor_class: type[NodeActor], choice: Path) -> Any:
 
 
 def _points() -> list[RunConfig]:
-    machine = hardware.with_soft_quota(this_node(), slowness=1.0, has_test_bed=False)
+    machine = survey.of_machine(this_node(), slowness=1.0)
     points = suites.suites_for(machine, quick=True)[REPLICAS].points()
     return [replace(each, warmup_s=3, duration_s=5) for each in points if each.replicas in HOSTS]
 
@@ -138,7 +139,7 @@ def measure(
                     results = backend.run_both(configs)
                 keys = {"probe": name, "condition": condition, "round": seed, "hosts": hosts}
                 for run in map(with_bottleneck, configs, results):
-                    yield keys | {key: run[key] for key in _SHOWN}
+                    yield keys | {key: value for key, value in run.items() if key in _SHOWN}
 
 
 def judge(runs: pd.DataFrame) -> None:
@@ -153,8 +154,9 @@ def judge(runs: pd.DataFrame) -> None:
     spreads = (rates.std() / rates.mean()).unstack(["hosts", "protocol"])
     spread = spreads.mean(axis=1)
     print(spreads.assign(mean=spread).round(3), speedups.round(2), sep="\n\n")
-    reference = speedups.query("condition == @TOGETHER").to_numpy()
-    bias = (speedups.query("condition == @IDLE").droplevel("condition") / reference - 1).abs()
+    reference = speedups.query("condition == @TOGETHER").iloc[0]
+    idle = speedups.query("condition == @IDLE").droplevel("condition")
+    bias = idle.div(reference).sub(1).abs()
     is_steadier = spread <= SPREAD_RATIO_MAX * spread["time"]
     allowed = spread[is_steadier & (bias.max(axis=1) <= BIAS_SHARE_MAX)]
     print("\nwinner:", allowed.idxmin() if len(allowed) else "time")

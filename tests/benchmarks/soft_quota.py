@@ -24,7 +24,7 @@ import paxoscope
 from actors.cluster.inventory import this_node
 from actors.operating_system import equal_threads, idle_loops
 from experiments.metrics.measurement_window import sums_in_window
-from experiments.reproduction.real_hosts import hardware, suites
+from experiments.reproduction.real_hosts import suites, survey
 from experiments.schema.rows import runs_in
 from experiments.storage import store
 from experiments.suite.measured_suites import REPLICAS
@@ -42,7 +42,7 @@ ON_TEST_BED = ((LARGE_CORES, (3,)), (SMALL_CORES, (3, 7)))
 
 def peaks(folder: Path, hosts: Sequence[int], **settings: Any) -> pd.DataFrame:
     """Measure both protocols' peaks, and return the runs."""
-    machine = hardware.with_soft_quota(this_node(), slowness=1.0, has_test_bed=False)
+    machine = survey.of_machine(this_node(), slowness=1.0)
     assert machine is not None
     suite = suites.suites_for(machine, quick=True)[REPLICAS]
     cases = {name: case for name, case in suite.cases.items() if case["replicas"] in hosts}

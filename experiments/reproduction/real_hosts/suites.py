@@ -6,7 +6,7 @@ bottleneck, so a throughput that is not a peak counts only as a bound.
 """
 
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, NamedTuple
 
 from experiments.analysis.estimates.precision import REPEATS_FOR_CONFIDENCE
 from experiments.errors import SUDO_PAXOSCOPE
@@ -22,6 +22,43 @@ from experiments.runner.planning.margins import REAL_CPU_COSTS
 from experiments.suite import Suite, parse
 from experiments.suite.measured_suites import CLIENTS, CRASHES, LINKS, NAMES, REPLICAS, UNLOADED
 from experiments.suite.run_config import UNPLANNED_WINDOWS, RunConfig, Value
+
+
+class _Length(NamedTuple):
+    """How often and how long each point of a suite runs."""
+
+    repeats: int
+    warmup_s: float
+    duration_s: float
+
+
+_QUICK_LENGTHS = {
+    # The warm-up is three latencies of S-Paxos, on the slowest machine that gets 11 hosts.
+    REPLICAS: _Length(repeats=2, warmup_s=3, duration_s=6),
+    # Replies arrive a whole window at a time. On 7 hosts with 10 Mbit/s, JPaxos answers three
+    # windows per second, so 16 s resolve its throughput to 2%.
+    LINKS: _Length(repeats=2, warmup_s=3, duration_s=16),
+    # Under a soft quota, JPaxos queues its highest load for two seconds.
+    CLIENTS: _Length(repeats=1, warmup_s=2, duration_s=3),
+    UNLOADED: _Length(repeats=2, warmup_s=0.5, duration_s=2),
+    CRASHES: _Length(repeats=2, warmup_s=1, duration_s=5),
+}
+
+_FULL_LENGTHS = {
+    REPLICAS: _Length(REPEATS_FOR_CONFIDENCE, warmup_s=8, duration_s=12),
+    LINKS: _Length(REPEATS_FOR_CONFIDENCE, warmup_s=8, duration_s=32),
+    CLIENTS: _Length(REPEATS_FOR_CONFIDENCE, warmup_s=4, duration_s=10),
+    UNLOADED: _Length(REPEATS_FOR_CONFIDENCE, warmup_s=0.5, duration_s=10),
+    CRASHES: _Length(REPEATS_FOR_CONFIDENCE, warmup_s=1, duration_s=10),
+}
+
+_QUICK_CLIENTS = (30, 300, 1000, 3000, 10_000, 20_000, 40_000)
+"""The loads of the client curve. The last two fill every host's window with full batches.
+
+Beyond that, further clients only queue, so both protocols have levelled off on any CPU.
+"""
+
+_FULL_CLIENTS = tuple(sorted((10, 100, *_QUICK_CLIENTS)))
 
 _CPU_BOUND = (REPLICAS, CLIENTS)
 
@@ -59,6 +96,8 @@ _REQUESTS_PER_SMALL_BATCH = 2340
 """With their headers, they fill the default batch."""
 
 _PENDING_BATCHES = 4
+"""What a host admits. Without backpressure, it would read and answer all requests in bursts."""
+
 _BATCHES_OF_CLIENTS = 6
 """More than a host admits, so that it always has requests to read."""
 
@@ -74,25 +113,37 @@ def suites_for(hardware: Hardware, *, quick: bool) -> dict[str, Suite]:
     documents = {
         REPLICAS: _peaks_by_hosts(hardware, quick=quick),
         LINKS: _peaks_of_links(hardware, quick=quick),
-        CLIENTS: _by_clients(hardware, quick=quick),
+        CLIENTS: _by_clients(quick=quick),
         UNLOADED: _unloaded(hardware, quick=quick),
-        CRASHES: _crashes(quick=quick),
+        CRASHES: _crashes(),
     }
-    common = {
-        "cores_per_host": fair_settings(can_pin=not hardware.has_quota)["cores_per_host"],
-        "client_actors": hardware.client_actors(min(hardware.host_counts)),
-        "cooldown_s": 0.1,
-        **UNPLANNED_WINDOWS,
-    }
-    if hardware.setup is Setup.SOFT_QUOTA:
-        for name in with_quota(hardware):
-            documents[name]["base"] |= {**_SMALL_REQUESTS, "soft_quota_cores": hardware.host_cores}
-    left_out = why_left_out(hardware)
-    return {
-        name: parse({**document, "name": name, "base": common | document["base"]})
-        for name, document in documents.items()
-        if name not in left_out
-    }
+    suites = {}
+    for name in (name for name in NAMES if name not in why_left_out(hardware)):
+        repeats, warmup_s, duration_s = (_QUICK_LENGTHS if quick else _FULL_LENGTHS)[name]
+        base = {
+            "cores_per_host": int(not hardware.has_quota),
+            "client_actors": hardware.client_actors(min(HOST_COUNTS)),
+            "warmup_s": warmup_s,
+            "duration_s": duration_s,
+            "cooldown_s": 0.1,
+            **UNPLANNED_WINDOWS,
+            **documents[name]["base"],
+        }
+        if name in with_quota(hardware):
+            base |= {**_SMALL_REQUESTS, "soft_quota_cores": hardware.host_cores}
+        suites[name] = parse({**documents[name], "name": name, "repeats": repeats, "base": base})
+    return suites
+
+
+def on_request(hardware: Hardware) -> set[str]:
+    """Return the suites that a quick measurement runs only if a claim or a figure asks for them.
+
+    Crashes decide no verdict, nor does a low load on hosts with a quota. A test bed takes minutes.
+    """
+    names = {CRASHES, *on_test_bed(hardware)}
+    if hardware.has_quota:
+        names.add(UNLOADED)
+    return names - why_left_out(hardware).keys()
 
 
 def on_test_bed(hardware: Hardware) -> set[str]:
@@ -106,9 +157,9 @@ def with_quota(hardware: Hardware) -> set[str]:
     Throttling would dominate the latency at a low load. Crashes need some limit, or else the
     survivors would gain the cores of the crashed host.
     """
-    if hardware.has_test_bed:
-        return set(_CPU_BOUND)
-    return {*_CPU_BOUND, CRASHES} if hardware.setup is Setup.SOFT_QUOTA else set()
+    if hardware.setup is not Setup.SOFT_QUOTA:
+        return set()
+    return {*_CPU_BOUND, CRASHES} - on_test_bed(hardware)
 
 
 def why_left_out(hardware: Hardware) -> dict[str, str]:
@@ -140,18 +191,16 @@ def _peaks_by_hosts(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
     # Under a quota, a window would hold too few batches of the full size.
     batch_requests = _REQUESTS_PER_SMALL_BATCH // (2 if hardware.has_quota else 1)
     batch_bytes = RunConfig().batch_bytes_max * batch_requests // _REQUESTS_PER_SMALL_BATCH
-    quick_warmup_s = 2
-    if hardware.setup is Setup.SOFT_QUOTA:
-        quick_warmup_s = 4  # Three latencies of S-Paxos, on the slowest machine that gets 11 hosts.
+    counts = hardware.host_counts
+    if quick and hardware.has_quota:
+        counts = [n for n in counts if n <= PREDICTED_HOSTS or n == hardware.hosts_max]
     return {
         "description": "peak throughput vs. hosts, with small requests",
-        "repeats": 3 if quick else REPEATS_FOR_CONFIDENCE,
         "base": {
             **_SMALL_REQUESTS,
             **_WITHOUT_TIMEOUTS,
             "pairing": "in_turn",
             "client_actors": hardware.client_actors(hardware.hosts_max),
-            # Without backpressure, a leader would read and answer all requests in bursts.
             "pending_requests_max": _PENDING_BATCHES * batch_requests,
             "window": 16,
             "dissemination_window": 16,
@@ -161,28 +210,13 @@ def _peaks_by_hosts(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
             "batch_delay_ms": 200,
             "dissemination_batch_delay_ms": 400,
             "ack_delay_ms": 100,
-            "warmup_s": quick_warmup_s if quick else 8,
-            "duration_s": 6 if quick else 12,
         },
-        **_peak_points(hardware, _BATCHES_OF_CLIENTS * batch_requests, quick=quick),
-    }
-
-
-def _peak_points(hardware: Hardware, clients_per_host: int, *, quick: bool) -> dict[str, Any]:
-    """Return the axes and the cases of the CPU-bound peaks."""
-    if hardware.setup is not Setup.SOFT_QUOTA:
-        cases = _at_peaks(hardware.hosts_max, clients_per_host)
-        return {"axes": {"replicas": hardware.host_counts}, "cases": cases}
-    counts = hardware.host_counts
-    if quick:
-        counts = [n for n in counts if n <= PREDICTED_HOSTS or n == hardware.hosts_max]
-    # With the clients of 11 hosts, 3 slow ones would queue each request for longer than a warm-up.
-    return {
+        # With the clients of 11 hosts, 3 would queue each request for longer than a warm-up.
         "cases": {
             f"{label}, {hosts} hosts": {**case, "replicas": hosts}
             for hosts in counts
-            for label, case in _at_peaks(hosts, clients_per_host).items()
-        }
+            for label, case in _at_peaks(hosts, _BATCHES_OF_CLIENTS * batch_requests).items()
+        },
     }
 
 
@@ -199,48 +233,35 @@ def _peaks_of_links(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
     most_hosts = hardware.hosts_apart_max
     if quick:  # Use the host count of our own result, however many would fit.
         most_hosts = min(most_hosts, PREDICTED_HOSTS)
-    client_actors = hardware.client_actors(most_hosts)
     request_bytes = large_request_bytes(hardware.link_mbit_s)
     batch_bytes = (_REQUESTS_PER_LARGE_BATCH + 1) * request_bytes  # With room for the headers.
     return {
         "description": "peak throughput vs. hosts, with large requests",
-        "repeats": 2 if quick else REPEATS_FOR_CONFIDENCE,
         "base": {
             **_WITHOUT_TIMEOUTS,
             "request_bytes": request_bytes,
-            # Few large requests cost the clients little, so clients stay off the hosts' links.
-            "client_actors": min(client_actors, hardware.client_actors_apart or client_actors),
+            "client_actors": hardware.client_actors(most_hosts),
             **fair_settings(can_pin=not hardware.has_quota),
             "window": _LARGE_BATCHES_IN_FLIGHT,
             "dissemination_window": _LARGE_BATCHES_IN_FLIGHT,
             "batch_bytes_max": batch_bytes,
             "dissemination_batch_bytes_max": batch_bytes,
-            "warmup_s": 3 if quick else 8,
-            # Replies arrive a whole window at a time. On 7 hosts with 10 Mbit/s, JPaxos answers
-            # three windows per second, so 16 s resolve its throughput to 2%.
-            "duration_s": 16 if quick else 32,
         },
         "axes": {"replicas": _host_counts(most_hosts, quick=quick)},
         "cases": _at_peaks(most_hosts, _REQUESTS_PER_LARGE_BATCH * _LARGE_BATCHES_IN_FLIGHT),
     }
 
 
-def _by_clients(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
-    # Under a soft quota, JPaxos queues its highest load for half a second.
-    quick_warmup_s = 2 if hardware.setup is Setup.SOFT_QUOTA else 1
-    loads = [30, 300, 1000, 3000, 10_000]
-    if not quick:
-        loads = sorted([*loads, 10, 100, 30_000])
+def _by_clients(*, quick: bool) -> dict[str, Any]:
+    loads = _QUICK_CLIENTS if quick else _FULL_CLIENTS
     return {
         "description": "throughput and latency vs. clients",
-        "repeats": 2 if quick else REPEATS_FOR_CONFIDENCE,
         "base": {
             **_SMALL_REQUESTS,
             **_WITHOUT_TIMEOUTS,
-            "warmup_s": quick_warmup_s if quick else 4,
-            "duration_s": 3 if quick else 10,
+            "pending_requests_max": _PENDING_BATCHES * _REQUESTS_PER_SMALL_BATCH,
         },
-        "axes": {"protocol": _PROTOCOLS, "clients": loads},
+        "axes": {"protocol": _PROTOCOLS, "clients": list(loads)},
     }
 
 
@@ -255,35 +276,24 @@ def _unloaded(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
     }
     return {
         "description": "latency at low load",
-        "repeats": 2 if quick else REPEATS_FOR_CONFIDENCE,
-        "base": {
-            "request_bytes": SMALL_REQUEST_BYTES,
-            "client_actors": 1,
-            "arrival_rate_rps": 100,
-            "warmup_s": 0.5,
-            "duration_s": 2 if quick else 10,
-        },
+        "base": {"request_bytes": SMALL_REQUEST_BYTES, "client_actors": 1, "arrival_rate_rps": 100},
         "axes": {"protocol": _PROTOCOLS, "accept_to": ["all", "leader"]},
         "cases": cases,
     }
 
 
-def _crashes(*, quick: bool) -> dict[str, Any]:
-    crash_s = 2 if quick else 3
+def _crashes() -> dict[str, Any]:
     return {
         "description": "leader crash and follower crash",
-        "repeats": 2 if quick else REPEATS_FOR_CONFIDENCE,
         "base": {
             "request_bytes": SMALL_REQUEST_BYTES,
             "clients": 1000,
             "suspect_timeout_ms": 500,
             "client_timeout_ms": 500,
-            "warmup_s": 1,
-            "duration_s": 5 if quick else 10,
         },
         "axes": {"protocol": _PROTOCOLS},
         "cases": {
-            f"{victim} crashes": {"faults": f"{crash_s} kill host {victim}"}
+            f"{victim} crashes": {"faults": f"2 kill host {victim}"}
             for victim in ("leader", "follower")
         },
     }

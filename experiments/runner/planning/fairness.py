@@ -85,24 +85,17 @@ def client_cores(hosts: int) -> int:
     return hosts // 2 + 2
 
 
-def host_cores(nodes: Sequence[Node], hosts: int) -> float:
-    """Return the share of a core that each host can have for itself; 1 for a whole core.
+def cores_needed(hosts: int) -> int:
+    """Return the cores that hosts with one core each, and their clients, need together."""
+    return hosts + client_cores(hosts)
 
-    Clients on the machine of a host need cores too, in proportion to the hosts' share.
-    """
-    nodes_for_hosts = sum(node.takes_hosts for node in nodes)
-    shares = []
-    for machine in {node.machine for node in nodes if node.takes_hosts}:
-        on_machine = [node for node in nodes if node.machine == machine]
-        own_nodes = sum(node.takes_hosts for node in on_machine)
-        needed_cores = min(hosts, own_nodes * math.ceil(hosts / nodes_for_hosts))
-        if any(node.takes_clients for node in on_machine):
-            needed_cores += client_cores(hosts)
-        shares.append(usable_cores(on_machine) / needed_cores)
-    share = min(shares, default=1.0)
-    if share >= 1 and survey_of(nodes, hosts).can_pin:
+
+def host_cores(nodes: Sequence[Node], hosts: int) -> float:
+    """Return the share of a core that each host can have for itself; 1 for a whole core."""
+    if _cores_per_host(nodes, hosts) >= 1 and survey_of(nodes, hosts).can_pin:
         return 1.0
-    return min(MACHINE_SHARE * share, QUOTA_MAX)
+    equal = [node.with_equal_cores() for node in nodes]  # Hosts with a quota run only on these.
+    return min(MACHINE_SHARE * _cores_per_host(equal, hosts), QUOTA_MAX)
 
 
 def machine_cores(nodes: Iterable[Node]) -> int:
@@ -119,3 +112,17 @@ def usable_cores(nodes: Iterable[Node]) -> float:
         min(machine_cores(on_machine), sum(node.cores for node in on_machine))
         for on_machine in by_machine.values()
     )
+
+
+def _cores_per_host(nodes: Sequence[Node], hosts: int) -> float:
+    """Return a host's share of the most crowded machine. Clients there get theirs in proportion."""
+    nodes_for_hosts = sum(node.takes_hosts for node in nodes)
+    shares = []
+    for machine in {node.machine for node in nodes if node.takes_hosts}:
+        on_machine = [node for node in nodes if node.machine == machine]
+        own_nodes = sum(node.takes_hosts for node in on_machine)
+        needed_cores = min(hosts, own_nodes * math.ceil(hosts / nodes_for_hosts))
+        if any(node.takes_clients for node in on_machine):
+            needed_cores += client_cores(hosts)
+        shares.append(usable_cores(on_machine) / needed_cores)
+    return min(shares, default=1.0)

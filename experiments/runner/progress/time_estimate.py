@@ -28,6 +28,9 @@ from experiments.suite.run_config import RunConfig
 OVERHEAD_S = 0.5
 """Assumed time that a run on Ray takes before and after its clients run, once Ray is up."""
 
+FURTHER_HOST_S = 0.5
+"""What each host beyond three adds to `OVERHEAD_S`, mostly by the start of its actors."""
+
 RAY_START_S = 7.0
 """Assumed time to start Ray and the actors of the first run."""
 
@@ -55,13 +58,13 @@ class RunKind(NamedTuple):
 class Pace:
     """The observed time of runs, as a multiple of their nominal time.
 
-    Until a backend has been timed, its pace is `assumed`. Simulations and process starts are also
+    Until a backend has been timed, its pace is assumed. Simulations and process starts are
     `slowness` times as slow as on the reference machine.
     """
 
-    def __init__(self, slowness: float = 1.0, assumed: float = 1.0) -> None:
+    def __init__(self, slowness: float = 1.0) -> None:
         self.slowness = slowness
-        self._assumed = {False: assumed, True: assumed * SIMULATION_FACTOR * slowness}
+        self._assumed = {False: 1.0, True: SIMULATION_FACTOR * slowness}
         self._nominal_s: defaultdict[RunKind, float] = defaultdict(float)
         self._taken_s: defaultdict[RunKind, float] = defaultdict(float)
 
@@ -113,8 +116,9 @@ class _PendingRun:
     def of(cls, config: RunConfig) -> Self:
         """Return a run that has not started."""
         kind = RunKind(config.backend == "simulation", config.protocol, config.case, config.groups)
-        overhead_s = 0.0 if kind.is_simulated else OVERHEAD_S
-        return cls(kind, run_s(config) + overhead_s)
+        if kind.is_simulated:
+            return cls(kind, run_s(config))
+        return cls(kind, run_s(config) + OVERHEAD_S + FURTHER_HOST_S * max(0, config.replicas - 3))
 
     @property
     def left_s(self) -> float:

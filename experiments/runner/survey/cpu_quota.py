@@ -20,11 +20,19 @@ from experiments.suite import RunSpec, Suite
 from experiments.suite.definition import Survey, with_soft_quota
 from experiments.suite.run_config import QUOTA_CORES_MIN
 
-QUOTAS_CORES = (fairness.QUOTA_MAX, 0.3, 0.2, 0.1, 0.05, 0.03, 0.02, 0.015, QUOTA_CORES_MIN)
+QUOTAS_CORES = (
+    fairness.QUOTA_MAX, 0.3, 0.2, 0.15, 0.1, 0.08, 0.05, 0.03, 0.02, 0.015, QUOTA_CORES_MIN,
+)  # fmt: skip
 """The quotas to choose from. The steps are coarse, so that two surveys mostly choose the same."""
 
 LINK_SHARE_MAX = 0.6
 """The share of a link that a pilot's load may fill. A search raises that load further."""
+
+_UNBIASED_CORES_MIN = 0.045
+"""The minimum cores per host on the reference machine; a slower one needs proportionally more.
+
+With less, idle overhead takes a noticeable part of the quota, and batches leave before they fill.
+"""
 
 _PILOT_CORES = 0.05
 """A quota that only the slowest links cannot keep up with."""
@@ -44,7 +52,9 @@ def with_quota(suite: Suite, nodes: Sequence[Node], hosts: int, pilot: Pilot) ->
         if point.has_real_hosts and "soft_quota_cores" not in given and not point.cores_per_host
     ]
     are_allowed = all(with_soft_quota(point, _PILOT_CORES) != point for point in points)
-    has_cgroups = any(node.has_cgroup_quota for node in nodes if node.takes_hosts)
+    for_hosts = [node for node in nodes if node.takes_hosts]
+    # The cgroup of a node with several hosts, such as a container, does not separate them.
+    has_cgroups = len(for_hosts) >= hosts and any(node.has_cgroup_quota for node in for_hosts)
     if not (suite.quota_rule and nodes and points and are_allowed) or has_cgroups:
         return suite
     cores = fairness.host_cores(nodes, hosts)
@@ -55,13 +65,19 @@ def with_quota(suite: Suite, nodes: Sequence[Node], hosts: int, pilot: Pilot) ->
             cores = min(cores, _cores_within_links(suite, pilot))
         if cores >= 1:
             return suite
-        cores = _step_below(cores)
+        cores = quota_within(cores)
     actors_max = fairness.survey_of(nodes, hosts, cores).client_actors_max
     return _at_quota(suite, replace(suite.survey, client_actors_max=actors_max), cores)
 
 
-def _step_below(cores_max: float) -> float:
-    return next((each for each in QUOTAS_CORES if each <= cores_max), QUOTA_CORES_MIN)
+def quota_within(cores_max: float) -> float:
+    """Return the largest quota up to `cores_max`, or else the smallest; 1 for a whole core."""
+    return next((each for each in (1.0, *QUOTAS_CORES) if each <= cores_max), QUOTA_CORES_MIN)
+
+
+def are_too_small(host_cores: float, slowness: float) -> bool:
+    """Return whether idle overhead takes enough of a host's quota to bias a speedup."""
+    return host_cores < _UNBIASED_CORES_MIN * slowness
 
 
 def _at_quota(suite: Suite, survey: Survey, cores: float) -> Suite:
@@ -83,7 +99,7 @@ def _cores_within_links(suite: Suite, pilot: Pilot) -> float:
         cores_max = cores * LINK_SHARE_MAX / share
         if share < (1 + LINK_SHARE_MAX) / 2 or cores == QUOTA_CORES_MIN:
             break
-        cores = _step_below(cores_max)
+        cores = quota_within(cores_max)
     return cores_max
 
 

@@ -5,11 +5,13 @@ from pathlib import Path
 
 import pytest
 
+from experiments.errors import InputError
 from experiments.reproduction import measure
 from experiments.reproduction.real_hosts.stored import hardware_of, summarise
+from experiments.runner.progress import time_estimate
 from experiments.storage.reproduction_files import read_scores
-from experiments.suite.measured_suites import CRASHES
-from tests.experiments.reproduction.real_hosts.made_up import cluster
+from experiments.suite.measured_suites import CLIENTS, CRASHES, LINKS, NAMES, REPLICAS, UNLOADED
+from tests.experiments.reproduction.real_hosts.made_up import cluster, laptop
 from tests.support.fake_reproduction import Stage
 
 ONE_MACHINE = cluster(1, 6)
@@ -65,6 +67,60 @@ def test_real_and_modelled_hosts_are_not_mixed(stage: Stage, arguments: tuple[st
     assert result.exit_code == 2
     assert result.stderr.count("\n") == 1
     assert not stage.folder.exists()
+
+
+def planned(monkeypatch, folder: Path, hardware, *claim_ids: str, quick: bool = True):
+    monkeypatch.setattr(measure, "find_hardware", lambda *_, **__: hardware)
+    monkeypatch.setattr(measure.network, "check_prerequisites", lambda: None)
+    return measure.plan_measurement([], claim_ids, out=folder, quick=quick, address="local")
+
+
+@pytest.mark.parametrize(
+    ("hardware", "quick", "suites"),
+    [
+        (laptop(2), True, {REPLICAS, CLIENTS}),
+        (laptop(2, is_root=True), True, {REPLICAS, CLIENTS}),
+        (laptop(2, is_root=True), False, set(NAMES)),
+        (laptop(16), True, {REPLICAS, CLIENTS, UNLOADED}),
+        (cluster(), True, {REPLICAS, CLIENTS, UNLOADED, LINKS}),
+    ],
+)
+def test_a_quick_measurement_runs_what_decides_a_verdict_and_needs_no_test_bed(
+    monkeypatch, tmp_path, hardware, quick, suites
+) -> None:
+    assert planned(monkeypatch, tmp_path, hardware, quick=quick).missing.keys() == suites
+
+
+@pytest.mark.parametrize(
+    ("claim_id", "suite"), [("real-leader-network", LINKS), ("real-latency", UNLOADED)]
+)
+def test_a_claim_adds_its_suite_which_the_plain_command_then_resumes(
+    monkeypatch, tmp_path, claim_id, suite
+) -> None:
+    hardware = laptop(2, is_root=True)
+    assert planned(monkeypatch, tmp_path, hardware, claim_id).missing.keys() == {suite}
+    (tmp_path / suite).mkdir()
+    assert planned(monkeypatch, tmp_path, hardware).missing.keys() == {REPLICAS, CLIENTS, suite}
+
+
+def test_a_quick_measurement_on_two_cores_is_planned_for_five_minutes_and_begins_with_a_pair(
+    monkeypatch, tmp_path
+) -> None:
+    monkeypatch.setattr(time_estimate, "slowness", lambda: 1.0)
+    plan = planned(monkeypatch, tmp_path, laptop(2))
+    assert sum(map(time_estimate.expected_s, plan.missing.values())) < 5 * 60
+    first = {(run.config.protocol, run.config.replicas) for run in plan.missing[REPLICAS][:2]}
+    assert first == {("jpaxos", 11), ("spaxos", 11)}
+
+
+@pytest.mark.parametrize("earlier", [laptop(8), laptop(8, is_root=True)])
+def test_a_measurement_resumes_at_another_speed_but_not_on_other_cores(
+    monkeypatch, tmp_path, earlier
+) -> None:
+    planned(monkeypatch, tmp_path, earlier)
+    assert planned(monkeypatch, tmp_path, laptop(8, slowness=20)).hardware == earlier
+    with pytest.raises(InputError, match="cores = 8"):
+        planned(monkeypatch, tmp_path, laptop(9))
 
 
 def test_damaged_hardware_is_one_line(stage: Stage) -> None:

@@ -20,9 +20,9 @@ from msgspec.structs import replace
 from experiments.reproduction import measure
 from experiments.reproduction.real_hosts import suites, survey
 
-survey._can_build_test_bed = lambda: False
+machine = survey.this_node()._replace(can_pin=False)
 measure.find_hardware = lambda *_, **__: replace(
-    survey._shared_by_hosts(survey.this_node()), hosts_max=3, host_cores={CORES}
+    survey.of_machine(machine, slowness=1), hosts_max=3, host_cores={CORES}
 )
 planned = suites.suites_for
 suites.suites_for = lambda *given, **named: {{

@@ -14,6 +14,7 @@ from experiments.reproduction.real_hosts.hardware import Setup
 from experiments.reproduction.real_hosts.stored import summarise
 from experiments.storage import store
 from experiments.storage.reproduction_files import read_scores
+from experiments.suite.evaluations import FIGURES
 from experiments.suite.measured_suites import LINKS, NAMES, REPLICAS
 from experiments.testbed import cgroups
 from experiments.testbed.network import Limits
@@ -72,7 +73,8 @@ def test_on_its_own_test_bed_the_links_give_the_computed_speedup(tmp_path: Path)
 def test_a_whole_measurement_has_the_limits_of_each_suite_and_answers_each_claim(
     tmp_path: Path,
 ) -> None:
-    _measure_on_one_core(tmp_path)
+    figures = [name for name, figure in FIGURES.items() if figure.is_of_real_hosts]
+    _measure_on_one_core(tmp_path, *(f"--figure={name}" for name in figures))
     measurement = summarise(tmp_path)
     for name in NAMES:
         runs = store.read_runs(tmp_path / name)

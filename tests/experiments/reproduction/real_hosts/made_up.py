@@ -1,14 +1,19 @@
 """Made-up hardware, and points as real hosts might give them."""
 
 import math
+from collections.abc import Sequence
 
 import pandas as pd
 import pytest
 
+from actors.cluster.demand import Demand, RayNode
 from actors.cluster.inventory import Node
+from actors.cluster.layout import Layout, lay_out
+from actors.cluster.node_selector import NodeSelector
 from experiments.errors import InputError
-from experiments.reproduction.real_hosts import hardware, survey
-from experiments.reproduction.real_hosts.hardware import Hardware, Setup
+from experiments.reproduction.real_hosts import survey
+from experiments.reproduction.real_hosts.hardware import HOST_COUNTS, Hardware
+from experiments.runner.planning.fairness import client_cores
 from experiments.suite.measured_suites import CLIENTS, LINKS, REPLICAS, UNLOADED
 from experiments.testbed import network
 from tests.experiments.reproduction.made_up_points import saturating, table
@@ -20,15 +25,44 @@ def machines(count: int, cores: int, **fields: object) -> list[Node]:
 
 
 def cluster(count: int = 12, cores: int = 16, **fields: object) -> Hardware:
-    found = hardware.on_nodes(machines(count, cores, **fields), Setup.CLUSTER)
-    assert found is not None
-    return found
+    return cluster_of(machines(count, cores, **fields))
+
+
+def cluster_of(nodes: Sequence[Node]) -> Hardware:
+    return survey.of_cluster({hosts: _surveyed(nodes, hosts) for hosts in HOST_COUNTS})
+
+
+def layout_on(nodes: Sequence[Node], hosts: int, client_actors: int) -> Layout | None:
+    """Return where the runner would place a run. The id of a node is its index."""
+    ray_nodes = {
+        str(index): RayNode(
+            {"hosts": str(node.takes_hosts), "clients": str(node.takes_clients)},
+            cpus=math.ceil(node.cores),
+        )
+        for index, node in enumerate(nodes)
+    }
+    for_hosts, for_clients = NodeSelector.parse("hosts=True"), NodeSelector.parse("clients=True")
+    return next(
+        iter(lay_out(Demand((for_hosts,) * hosts, for_clients, client_actors), ray_nodes)), None
+    )
+
+
+def _surveyed(nodes: Sequence[Node], hosts: int) -> list[Node]:
+    layout = layout_on(nodes, hosts, client_cores(hosts)) or layout_on(nodes, hosts, 1)
+    if layout is None:
+        return []
+    return [
+        node._replace(
+            takes_hosts=str(index) in layout.hosts,
+            takes_clients=str(index) in layout.clients
+            or (node.takes_clients and str(index) not in layout.nodes),
+        )
+        for index, node in enumerate(nodes)
+    ]
 
 
 def laptop(cores: int, slowness: float = 1.0, *, is_root: bool = False) -> Hardware:
-    found = hardware.with_soft_quota(*machines(1, cores), slowness, has_test_bed=is_root)
-    assert found is not None
-    return found
+    return survey.of_machine(*machines(1, cores), slowness, has_test_bed=is_root)
 
 
 def pretend_machine(

@@ -5,9 +5,9 @@ import math
 import pandas as pd
 import pytest
 
-from experiments.reproduction.real_hosts import hardware
+from experiments.reproduction.real_hosts import survey
 from experiments.reproduction.real_hosts.descriptions import describe_hardware
-from experiments.reproduction.real_hosts.hardware import Hardware, Setup
+from experiments.reproduction.real_hosts.hardware import Hardware
 from tests.experiments.reproduction.real_hosts.made_up import cluster, laptop, machines
 
 RUN = {
@@ -41,7 +41,7 @@ def test_own_nodes_are_claimed_only_if_all_valid_runs_had_them(run: dict, is_cla
 
 @pytest.mark.parametrize("claim", ["pinned", "physical"])
 def test_exclusive_cores_are_not_claimed_on_wsl(claim: str) -> None:
-    pinned = hardware.on_nodes(machines(1, 16), Setup.PINNED_CORES)
+    pinned = survey.of_machine(*machines(1, 16), slowness=1)
     assert claim in described(pinned)
     assert claim not in described(pinned, os="Linux-6.6.87.2-microsoft-standard-WSL2-x86_64")
 

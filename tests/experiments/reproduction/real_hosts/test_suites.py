@@ -5,9 +5,10 @@ import pytest
 from experiments.reproduction.of_real_hosts import why_not_testable
 from experiments.reproduction.real_hosts import suites
 from experiments.reproduction.real_hosts.hardware import Hardware
-from experiments.suite import expand
 from experiments.suite.measured_suites import CLIENTS, CRASHES, LINKS, NAMES, REPLICAS, UNLOADED
 from tests.experiments.reproduction.real_hosts.made_up import cluster, laptop
+
+HEADER_BYTES = 8
 
 HARDWARE = [
     laptop(1),
@@ -20,13 +21,11 @@ HARDWARE = [
 
 @pytest.mark.parametrize("quick", [True, False])
 @pytest.mark.parametrize("hardware", HARDWARE)
-def test_every_run_is_real_is_repeated_and_fits_the_hardware(
-    hardware: Hardware, quick: bool
-) -> None:
+def test_every_run_is_real_and_fits_the_hardware(hardware: Hardware, quick: bool) -> None:
     planned = suites.suites_for(hardware, quick=quick)
     assert planned.keys() | suites.why_left_out(hardware).keys() == set(NAMES)
     for suite in planned.values():
-        assert suite.repeats > 1
+        assert suite.repeats > 1 or (quick and suite.name == CLIENTS)
         for config in suite.points():
             assert config.backend == "ray"
             assert not config.is_modelled
@@ -55,10 +54,14 @@ def test_root_adds_a_test_bed_and_leaves_the_cpu_bound_suites_alone(
     assert planned[REPLICAS] == suites.suites_for(laptop(2), quick=quick)[REPLICAS]
 
 
-def test_the_load_of_a_quick_measurement_on_two_cores_leaves_time_to_start_actors() -> None:
-    planned = suites.suites_for(laptop(2), quick=True).values()
-    runs = [run.config for suite in planned for run in expand(suite)]
-    assert sum(run.load_s for run in runs) < 8 * 60
+@pytest.mark.parametrize("quick", [True, False])
+def test_the_client_curve_ends_with_two_loads_that_fill_all_windows(quick: bool) -> None:
+    suite = suites.suites_for(laptop(2), quick=quick)[CLIENTS]
+    for point in suite.points():
+        if point.clients in suite.axes["clients"][-2:]:
+            in_windows_bytes = max(point.window, point.dissemination_window) * point.batch_bytes_max
+            request_bytes = point.request_bytes + HEADER_BYTES
+            assert point.clients // point.replicas * request_bytes > in_windows_bytes
 
 
 @pytest.mark.parametrize("name", [REPLICAS, LINKS])

@@ -38,7 +38,8 @@ def quotas(nodes, links=(), suite="leader_cpu", rps_per_core=RPS_PER_CORE, **set
         pytest.param(machines(1, 8), 0, id="a workstation"),
         pytest.param(machines(1, 8, can_pin=False), 0.5, id="macOS"),
         pytest.param(CLUSTER, 0, id="a cluster"),
-        pytest.param(machines(1, 2, has_cgroup_quota=True), 0, id="a cgroup quota"),
+        pytest.param(machines(3, 2, has_cgroup_quota=True), 0, id="a cgroup quota per host"),
+        pytest.param(machines(1, 2, has_cgroup_quota=True), 0.2, id="one container"),
         pytest.param([], 0, id="no survey"),
     ],
 )
