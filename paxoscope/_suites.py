@@ -33,8 +33,9 @@ def run(
 ) -> Results:
     """Run a suite, and return its results.
 
-    Runs already in the result folder are not repeated, so the same call resumes an interrupted
-    sweep. A folder of another release is renamed, unless it has finished this very suite.
+    Runs already in the result folder are not repeated, unless they failed or other programs
+    disturbed them. So the same call resumes an interrupted sweep. A folder of another release is
+    renamed, unless it has finished this very suite.
     Progress and notes, such as on an ignored argument, are printed to standard error.
 
     Args:

@@ -26,7 +26,7 @@ from experiments.runner.outcome import print_outcome
 from experiments.runner.preparation import prepare_sweep
 from experiments.runner.suite_plan import ask_known_questions, stored_ids
 from experiments.runner.suite_run import FinishedSuite
-from experiments.runner.sweep import pending_runs
+from experiments.runner.sweep import pending_runs, unanswered
 from experiments.signals import with_hint
 from experiments.storage import environment
 from experiments.storage.record import write_record
@@ -95,8 +95,9 @@ def submit(
     with ResultsWriter(folder, suite) as results:
         ask_known_questions(suite, results)
         missing = pending_runs(suite, results)
-        # A missing run that is stored has failed. The job retries it, and does not get its row.
-        failed_run_ids = set(stored_ids(missing, results).values())
+        # The job retries a failed run without its row. It needs those of a disturbed run, to keep
+        # the least disturbed attempt.
+        failed_run_ids = set(stored_ids(unanswered(suite, missing, results), results).values())
         results.decide(unfinished="run" if missing else "")
     if not missing:
         print(visible(f"{suite.name}: all runs are finished"))

@@ -1,7 +1,7 @@
 """Rates how much other programs disturbed a run in real time.
 
-The rating uses the run's conditions and never its results, so a choice between attempts cannot
-favour an outcome. The runner, the warnings and the verdicts all use it.
+The rating uses the run's conditions and never its throughput or latency, so a choice between
+attempts cannot favour an outcome. The runner, the warnings and the verdicts all use it.
 """
 
 import math
@@ -10,6 +10,7 @@ import pandas as pd
 
 from actors.protocols.config import CPU_COSTS
 from experiments.metrics.bottlenecks.detection import LOST_QUOTA_SHARE_MAX
+from experiments.schema.bottleneck import Cause
 from experiments.schema.rows import Run, cell, runs_in
 
 BACKGROUND_SHARE_MAX = 0.1
@@ -18,7 +19,7 @@ BACKGROUND_SHARE_MAX = 0.1
 IDLE_BACKGROUND_SHARE = 0.05
 """What an idle machine shows: the kernel takes a few percent, and so does Ray on remote nodes."""
 
-_COLUMNS = ("background_cpu_share", "lost_quota_share", *CPU_COSTS)
+_COLUMNS = ("background_cpu_share", "lost_quota_share", "usual_probe_ms", "limited_by", *CPU_COSTS)
 
 
 def disturbance(run: Run) -> float:
@@ -35,7 +36,7 @@ def disturbance(run: Run) -> float:
     if math.isnan(lost_share):  # No soft quota limited the hosts.
         return busy
     starved = min(lost_share / LOST_QUOTA_SHARE_MAX, background_share / IDLE_BACKGROUND_SHARE)
-    return max(busy, starved)
+    return starved if _needs_its_quota_of_work(run) else max(busy, starved)
 
 
 def is_disturbed(run: Run) -> bool:
@@ -47,3 +48,15 @@ def are_disturbed(runs: pd.DataFrame) -> "pd.Series[bool]":
     """Return `is_disturbed` for each run of a table."""
     conditions = runs_in(runs.reindex(columns=list(_COLUMNS)))
     return pd.Series(list(map(is_disturbed, conditions)), runs.index, bool)
+
+
+def _needs_its_quota_of_work(run: Run) -> bool:
+    """Return whether a host had work for all of a quota that does not shrink on a slow core.
+
+    Such a quota absorbs other programs' load, except for the share that the host loses. It does
+    not help a run that waits for anything else.
+    """
+    if not run.get("usual_probe_ms", math.nan) > 0:
+        return False
+    is_starved = run["lost_quota_share"] > LOST_QUOTA_SHARE_MAX
+    return is_starved or run["limited_by"] in (Cause.CPU, Cause.LAGGING_FOLLOWER)

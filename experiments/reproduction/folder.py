@@ -143,7 +143,7 @@ def _is_finished(folder: Path, suite: Suite) -> bool:
     """Return whether a folder has all results of a suite."""
     if (folder / RUNS_FILE).is_file():
         with suppress(InputError):
-            return not missing_runs(suite, folder)
+            return not missing_runs(suite, folder, with_disturbed=False)
     return False
 
 

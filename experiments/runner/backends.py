@@ -4,6 +4,7 @@ A run on Ray actors takes place in real time, and is called *live*. Before any r
 module also checks that the machine or the cluster can execute the live runs.
 """
 
+import time
 from collections.abc import Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, field
@@ -83,6 +84,20 @@ class Backends:
         """Return the open backend of a live run, which can also survey its nodes."""
         backend, _ = self.open_next([run])
         return cast("SurveyingBackend", backend)
+
+    def wait_for_quiet(self, share_max: float, wait_s_max: float) -> float:
+        """Wait until other programs use at most `share_max` of the CPU; return the seconds taken.
+
+        A cluster's machines are observed only during a run, so there the whole time passes.
+        """
+        from experiments.runner.on_ray.quiet_machine import wait_until_quiet  # noqa: PLC0415 - Ray.
+
+        began_s = time.monotonic()
+        if self.address and find_cluster(self.address):
+            time.sleep(wait_s_max)
+        else:
+            wait_until_quiet(share_max, wait_s_max)
+        return time.monotonic() - began_s
 
     def close(self) -> None:
         """Close all backends, which ends their processes."""

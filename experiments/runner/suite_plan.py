@@ -25,7 +25,7 @@ _log = logging.getLogger(__name__)
 
 
 def plan_of(suite: Suite, results: ResultsWriter) -> Plan:
-    """Return the plan for all runs of a suite that are missing, failed or misplaced."""
+    """Return the plan for all runs of a suite that are missing, failed, misplaced or disturbed."""
     ask_known_questions(suite, results)
     if suite.searches_peaks:
         return StagedPlan(suite, _search_and_measure(suite, results))
@@ -56,10 +56,12 @@ def first_stage(suite: Suite, stored: StoredRuns) -> Plan:
 def _missing_runs(suite: Suite, stored: StoredRuns, tried: Collection[str] = ()) -> Plan:
     """Return the plan for a suite without searches. It leaves out the ids in `tried`."""
     runs = expand(suite)
-    ids = stored_ids(runs, stored)
-    finished = finished_runs(ids.values(), stored) - misplaced_ids(placed_runs_of(suite, stored))
+    answered = answered_ids(suite, runs, stored)
     unfinished = [
-        run for run in runs if ids[run.run_id] not in finished and run.run_id not in tried
+        run
+        for run in runs
+        if run.run_id not in answered or stored.awaits_attempt(run.run_id)
+        if run.run_id not in tried
     ]
     if suite.precision:
         return PrecisionPlan(suite, rows_of(runs, stored), {run.run_id for run in unfinished})
@@ -153,6 +155,13 @@ def placed_runs_of(suite: Suite, stored: StoredRuns) -> pd.DataFrame:
     return placed[points.isin(points[is_of_suite])]
 
 
+def answered_ids(suite: Suite, runs: Sequence[RunSpec], stored: StoredRuns) -> set[str]:
+    """Return the ids of those of a suite's `runs` that have a usable result, disturbed or not."""
+    ids = stored_ids(runs, stored)
+    finished = finished_runs(ids.values(), stored) - misplaced_ids(placed_runs_of(suite, stored))
+    return {run_id for run_id, stored_id in ids.items() if stored_id in finished}
+
+
 def finished_runs(run_ids: Iterable[str], results: StoredRuns) -> set[str]:
     """Return which of these runs have succeeded and have intact tables."""
     outcomes = results.outcomes()
@@ -167,10 +176,12 @@ def finished_runs(run_ids: Iterable[str], results: StoredRuns) -> set[str]:
 def stored_ids(runs: Sequence[RunSpec], results: StoredRuns) -> dict[str, str]:
     """Return the id of the stored run that stands for each run, by run_id; "" if none does."""
     stored = results.outcomes()
-    return {
-        run.run_id: next((each for each in (run.run_id, run.full_length_id) if each in stored), "")
-        for run in runs
-    }
+
+    def stored_id(run: RunSpec) -> str:
+        kept_ids = map(results.attempts.kept_id, (run.run_id, run.full_length_id))
+        return next((each for each in kept_ids if each in stored), "")
+
+    return {run.run_id: stored_id(run) for run in runs}
 
 
 def rows_of(runs: Sequence[RunSpec], results: StoredRuns) -> dict[str, Run]:

@@ -31,6 +31,7 @@ from experiments.runner.progress.monitor import ProgressWriter
 from experiments.runner.progress.progress_display import ProgressDisplay
 from experiments.runner.progress.state import CommandProgress
 from experiments.runner.progress.time_estimate import Pace
+from experiments.runner.remeasuring import Remeasuring
 from experiments.runner.suite_plan import first_stage, placed_runs_of, plan_of, rows_of, searches_of
 from experiments.runner.survey.suite_survey import run_to_survey, with_survey
 from experiments.runner.sweep import Backend, drive
@@ -38,6 +39,7 @@ from experiments.schema.rows import Run, runs_in
 from experiments.schema.validity import OK, is_valid_run
 from experiments.signals import with_hint
 from experiments.storage import measuring_code, progress_file, store
+from experiments.storage.attempts import planned_id
 from experiments.storage.placements import MISPLACED, misplaced_ids
 from experiments.storage.store import RUNS_FILE, ResultsWriter
 from experiments.suite import RunSpec, Suite, expand
@@ -157,6 +159,7 @@ class Command:
             self._floor,
             name,
         )
+        self._remeasuring = Remeasuring(self._backends.wait_for_quiet)
         self._opened = ExitStack()
 
     def __enter__(self) -> Self:
@@ -212,8 +215,9 @@ class Command:
         grid = plan.ready() if plan.is_fixed else None
         observers = [self._monitor, self._progress, self._display, *observers]
         with with_hint(partial(_resume_hint, plan.suite, results, self._resume_with, grid)):
+            prepare = partial(self._prepare, plan, results)
             try:
-                drive(plan, partial(self._prepare, plan, results), results, observers)
+                drive(plan, prepare, results, observers, self._remeasuring)
             except BaseException:
                 self._backends.close()  # Here, so that a second Ctrl-C also gets the hint.
                 raise
@@ -323,7 +327,7 @@ def _resume_hint(
         return f"no run is saved; start again with: {command}"
     outcomes |= dict.fromkeys(misplaced_ids(placed_runs_of(suite, results)), MISPLACED)
     if runs is None:  # The total is not known in advance.
-        saved = sum(outcome == OK for outcome in outcomes.values())
+        saved = len({planned_id(run_id) for run_id, outcome in outcomes.items() if outcome == OK})
         return f"{saved} runs are saved; resume with: {command}"
     total = suite.repeats_min * len(list(suite.points()))
     missing = sum(outcomes.get(run.run_id) != OK for run in runs)

@@ -218,7 +218,7 @@ DIAGNOSTICS = (
     "congested_share", "client_link_share", "dissemination_full_share", "disk_busy_share",
     "host_cpu_id", "lost_quota_share", "cores_kept_awake", "speed_probe_ms",
     *SURVEYED_LINK, "link_capacity_rps", "unix_buffer_bytes", "lost_core_share",
-    "excess_quota_share", "usual_probe_ms",
+    "excess_quota_share", "usual_probe_ms", "disturbance",
 )  # fmt: skip
 """Further numbers of a run, by which it is judged."""
 

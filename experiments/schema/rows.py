@@ -161,6 +161,7 @@ class Run(RunOrPoint):
     version_mismatch: str
     clock_error_ms: float
     background_cpu_share: float
+    disturbance: float
     batch_loss_share: float
     backlog_share: float
     machine_share: float

@@ -1,5 +1,6 @@
 """Decides which stored runs a new run replaces. This is the only rule for which runs count.
 
+- A run that was measured again on a busy machine counts only with its kept attempt (`Attempts`).
 - A search has one accepted answer: its best trial so far, and then its peak. Invalid trials stay,
   so that their failures are reported.
 - A question has one accepted *attempt*: the repeats with the latest chosen settings.
@@ -16,6 +17,7 @@ from experiments.schema.peak_roles import AT, TRIAL
 from experiments.schema.questions import Question, attempt_of, stored_config
 from experiments.schema.rows import Run
 from experiments.schema.validity import is_unsafe_run, is_valid_run
+from experiments.storage.attempts import Attempts
 from experiments.storage.record import Reason, Replacement
 from experiments.suite.run_config import RunConfig
 
@@ -53,19 +55,22 @@ class Acceptance:
         self._entries: dict[str, _Entry] = {}
         self._ids_by_question: defaultdict[Question, dict[str, None]] = defaultdict(dict)
         self._twin_ids: defaultdict[object, dict[str, None]] = defaultdict(dict)
+        self._attempts = Attempts()
         for row in rows:
             self._index(_Entry.of(row))
+            self._attempts.add(row)
 
     def add(self, row: Run) -> None:
         """Add a run, or the new result of a stored one, and replace what it supersedes."""
-        entry = _Entry.of(row)
-        self._index(entry)
-        self._decide(entry)
+        self._index(_Entry.of(row))
+        for run_id in self._attempts.add(row):
+            self._decide(self._keep_least_disturbed(run_id))
 
     def reinstate(self, run_id: str) -> None:
         """Treat a replaced run as new, because a suite asks for it again."""
-        if run_id in self.replaced and run_id in self._entries:
-            self._decide(self._entries[run_id])
+        kept_id = self._attempts.kept_id(run_id)
+        if kept_id in self.replaced and kept_id in self._entries:
+            self._decide(self._keep_least_disturbed(run_id))
 
     def ids_at(self, question: Question) -> Iterable[str]:
         """Return the ids of the stored runs at a question, whether accepted or not."""
@@ -75,6 +80,16 @@ class Acceptance:
         self._entries[entry.run_id] = entry
         self._ids_by_question[entry.question][entry.run_id] = None
         self._twin_ids[entry.twin_key][entry.run_id] = None
+
+    def _keep_least_disturbed(self, run_id: str) -> _Entry:
+        """Replace all attempts at a run but one, and return that one."""
+        kept = self._entries[self._attempts.kept_id(run_id)]
+        for other_id in self._attempts.discarded_ids(run_id):
+            # An earlier replacement stays, in case a crash leaves the kept attempt without a row.
+            earlier = self.replaced.get(other_id)
+            if not earlier or earlier.reason is not Reason.DISTURBED:
+                self._replace(self._entries[other_id], Reason.DISTURBED, kept)
+        return kept
 
     def _decide(self, new: _Entry) -> None:
         self.replaced.pop(new.run_id, None)

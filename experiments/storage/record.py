@@ -60,6 +60,7 @@ class Reason(Enum):
 
     TRIAL = "it was a trial of a peak search"
     REMEASURED = "its question was measured again with other settings"
+    DISTURBED = "it was measured several times on a busy machine, and another attempt was kept"
     ENDED_EARLY = "it ended early, and has a full-length twin"
     DUPLICATE = "a later simulation had the same settings and seed"
     FORMER_RATE = "a release up to 1.2 chose other request rates"

@@ -18,6 +18,8 @@
     runs.journal                 the latest rows of a sweep, at most 1 in 9, until they are moved
     progress.json                the progress of a sweep; a stale one belongs to a killed sweep
 
+Each attempt at a disturbed run is stored like a run, under an id of its own (see `attempts`).
+
 A run's tables are on disk before its row is written. So a run has a row and all its measurements,
 or none of them, even after a power cut. The row has the digest of each table, and a table
 with another digest is refused.
@@ -57,6 +59,7 @@ from experiments.storage import journal, presentations
 from experiments.storage.acceptance import Acceptance
 from experiments.storage.answers import Answers
 from experiments.storage.atomic_files import make_folder, replace_file, replace_files
+from experiments.storage.attempts import Attempts, as_planned, planned_id
 from experiments.storage.derived_costs import with_derived_costs
 from experiments.storage.generated_files import back_up
 from experiments.storage.importer import rows as earlier_rows
@@ -463,6 +466,9 @@ class StoredRuns:
         self._has_tables = False
         self._stored_record: Record | None = None
         """The record of a folder that has runs."""
+        self.attempts = Attempts()
+        self._measured_now: set[str] = set()
+        """The planned ids of the runs that were stored since the folder was opened."""
 
     def load(self) -> Self:
         """Read the folder without locking it. Raise ResultsError if it holds something else."""
@@ -497,6 +503,7 @@ class StoredRuns:
             reason = f"holds results of the suite {other_suites.pop()}, not of {self._suite.name}"
             raise ResultsError(f"{self.folder}: {reason}; choose another folder")
         self._stored_record = record_of(self.folder, table)
+        self.attempts = Attempts(runs_in(table[table["backend"] != "simulation"]))
         # Confidence intervals depend on the precision that the suite asks for. So all rows get
         # the precision of the suite that is run last.
         self._merged_table = arrow(table.assign(precision=self._suite.precision))
@@ -512,16 +519,23 @@ class StoredRuns:
         return {run["run_id"]: run for run in runs_in(self.table())}
 
     def answers(self, *, retries_trials: bool = False) -> Answers:
-        """Return the index of the runs that are not misplaced.
+        """Return the index of the runs that are not misplaced, with their kept attempts.
 
         With `retries_trials`, it also lacks the failed trials, so that their searches continue.
         """
         table = self.table()
         misplaced = set() if table.empty else misplaced_ids(placed_runs(table))
-        rows = [row for row in runs_in(table) if row["run_id"] not in misplaced]
+        by_id = {row["run_id"]: row for row in runs_in(table)}
+        # A run keeps the position of its first attempt, since a search reads its runs in order.
+        kept_ids = map(self.attempts.kept_id, dict.fromkeys(map(planned_id, by_id)))
+        rows = [as_planned(by_id[run_id]) for run_id in kept_ids if run_id not in misplaced]
         if retries_trials:
             rows = [row for row in rows if row["outcome"] == OK or row["peak_role"] != TRIAL]
         return Answers(rows, self.reference_rate_rps)
+
+    def awaits_attempt(self, run_id: str) -> bool:
+        """Return whether an earlier command has left a run disturbed, given its planned id."""
+        return run_id not in self._measured_now and self.attempts.is_disturbed(run_id)
 
     def outcomes(self) -> dict[str, str]:
         """Return the outcome of each run that has one, by run_id."""
@@ -680,6 +694,16 @@ class ResultsWriter(StoredRuns):
                 if kind is None:  # Otherwise, the first error matters. The journal has all rows.
                     raise
 
+    def id_for_result(self, run_id: str) -> str:
+        """Return the id under which to store a new result of a run, given its planned id.
+
+        That is a further attempt if the run is disturbed. A failed or damaged one is overwritten.
+        """
+        kept_id = self.attempts.kept_id(run_id)
+        if self.attempts.is_disturbed(run_id) and not self.damaged([kept_id]):
+            return self.attempts.unused_id(run_id)
+        return kept_id
+
     def save_run(self, row: Run, tables: Mapping[str, pd.DataFrame]) -> None:
         """Write a run's `TABLES` under its run_id, then its row, which replaces an earlier one."""
         files = {}
@@ -719,6 +743,8 @@ class ResultsWriter(StoredRuns):
             self._journal_rows[row["run_id"]] = row
         else:
             self._merge([row])
+        self.attempts.add(run)
+        self._measured_now.add(planned_id(run["run_id"]))
 
     def _keep_if_misplaced(self, successor: Run, paths: Iterable[Path]) -> None:
         """Copy a misplaced run to `REPLACED_FOLDER`, before its successor overwrites it."""

@@ -29,7 +29,7 @@ from experiments.analysis.sweep import Sweep
 from experiments.analysis.warnings.fixes import Fix, PeakSearch, two_digits
 from experiments.analysis.warnings.hardware_rules import MIXED_HARDWARE
 from experiments.analysis.warnings.result_checks import RuleSummary, group_by_rule
-from experiments.analysis.warnings.rules import ABOUT_LAG, RULES, RUN_LONGER
+from experiments.analysis.warnings.rules import ABOUT_LAG, BUSY_MACHINE, RULES, RUN_LONGER
 from experiments.schema import suite_order
 from experiments.schema.bottleneck import Cause, CauseKind, busiest_resource, cause_of, is_queueing
 from experiments.schema.bottleneck_names import short_name
@@ -239,6 +239,9 @@ def _of_basis(
             detail = "A replica kept falling behind, so this throughput is an upper bound."
             fix = next((each.fix for each in _summaries(sweep, ABOUT_LAG) if each.fix), None)
             caveat = Caveat("not sustainable", detail, fix, list(ABOUT_LAG))
+        case Basis.DISTURBED:
+            detail = f"Other programs slowed these runs. {RULES[BUSY_MACHINE].manual_fix}"
+            caveat = Caveat("busy machine", detail)
         case Basis.BOUNDED_BASELINE:
             bound = "an upper" if mark == AT_LEAST else "a lower"
             caveat = Caveat("bounded ratio", f"Its baseline is {bound} bound.")

@@ -104,6 +104,7 @@ class FakeBackend:
 def use_fake_backends(monkeypatch: pytest.MonkeyPatch, create: Callable[..., FakeBackend]) -> None:
     """Make each sweep open `create(address)`, whatever its runs need."""
     monkeypatch.setattr(Backends, "_check", lambda *_: None)
+    monkeypatch.setattr(Backends, "wait_for_quiet", lambda _, _share, wait_s_max: wait_s_max)
     monkeypatch.setattr(Backends, "_create", lambda backends, _: create(backends.address))
 
 

@@ -12,7 +12,7 @@ from enum import Enum, auto
 from typing import NamedTuple
 
 from experiments.analysis.comparison_table.table import ComparisonTable, Row
-from experiments.analysis.estimates.cell import WARNED, WARNINGS, Cell
+from experiments.analysis.estimates.cell import WARNED, WARNINGS, Cell, is_worsened
 from experiments.analysis.estimates.estimate import AT_LEAST, AT_MOST, INTERPOLATED
 from experiments.analysis.estimates.ratio import INCONCLUSIVE, TIE, Ratio, Verdict
 from experiments.analysis.warnings.rules import ABOUT_LAG
@@ -38,6 +38,7 @@ class Basis(Enum):
     BELOW_PEAK = auto()
     CUT_SHORT = auto()
     UNSUSTAINABLE = auto()
+    DISTURBED = auto()
     BOUNDED_BASELINE = auto()
     BOTH_BOUNDED = auto()
     NOISE = auto()
@@ -146,7 +147,9 @@ def _reasons(number: Number | None) -> Iterator[Reason]:
 
 
 def _bound(cell: Cell) -> Iterator[Reason]:
-    if cell.estimate.may_be_lower:
+    if is_worsened(cell.point, cell.measure):
+        yield Reason(cell.estimate.mark or INCONCLUSIVE, Basis.DISTURBED)
+    elif cell.estimate.may_be_lower:
         yield Reason(AT_MOST, Basis.UNSUSTAINABLE)
     elif cell.estimate.may_be_higher:
         yield Reason(AT_LEAST, Basis.BELOW_PEAK if cell.measure == THROUGHPUT else Basis.CUT_SHORT)

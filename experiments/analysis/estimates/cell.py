@@ -6,8 +6,9 @@ from typing import NamedTuple, Self
 
 from experiments.analysis.estimates.estimate import MEASURED_REPEATS, Estimate
 from experiments.metrics.p99_interval import INTERVAL_COLUMNS, P99_INTERVAL_SHARE_MAX
-from experiments.schema.measures import P99, THROUGHPUT
-from experiments.schema.rows import Point, cell
+from experiments.schema.bottleneck import Cause
+from experiments.schema.measures import LATENCY_PREFIXES, P99, THROUGHPUT
+from experiments.schema.rows import Point, RunOrPoint, cell
 
 WARNED = "\N{DAGGER}"
 
@@ -33,6 +34,7 @@ class Cell(NamedTuple):
             return cls(point, measure, estimate)
         if is_below_peak and measure == THROUGHPUT:
             estimate = estimate._replace(bound="at least")
+        estimate = with_disturbance(estimate, point, measure)
         columns: Mapping[str, object] = point
         by_measure = columns.get(WARNINGS)
         warnings = by_measure.get(measure, ()) if isinstance(by_measure, Mapping) else ()
@@ -87,3 +89,25 @@ class Cell(NamedTuple):
     def marks(self) -> str:
         """The marks for interpolation, its bound and its warnings, if any."""
         return self.estimate.tilde + self.estimate.mark + (WARNED if self.warnings else "")
+
+
+def with_disturbance(estimate: Estimate, point: RunOrPoint, measure: str) -> Estimate:
+    """Return an estimate as a bound if other programs have worsened it."""
+    if not is_worsened(point, measure):
+        return estimate
+    if measure == THROUGHPUT:
+        return estimate._replace(bound="unknown" if estimate.may_be_lower else "at least")
+    return estimate._replace(bound="unknown" if estimate.may_be_higher else "at most")
+
+
+def is_worsened(point: RunOrPoint, measure: str) -> bool:
+    """Return whether other programs may have lowered this throughput, or raised this latency.
+
+    That takes a disturbed median repeat: with fewer disturbed ones, the median lies among the
+    values of the others. A duet is exempt, because its runs share the disturbance.
+    """
+    if not point.get("disturbance", 0.0) > 1 or point.get("pairing") == "duet":
+        return False
+    if measure == THROUGHPUT:
+        return point["limited_by"] != Cause.OFFERED_RATE
+    return measure.startswith(LATENCY_PREFIXES)

@@ -52,6 +52,9 @@ def aggregate_repeats(runs: pd.DataFrame) -> pd.DataFrame:
         "latency_ms_p99": "median",
     }
     further_columns = by_point.agg(aggregations).reset_index(drop=True)
+    if "disturbance" in valid:  # Both middle repeats of an even number decide a median.
+        upper_medians = by_point["disturbance"].quantile(0.5, interpolation="higher")
+        further_columns["disturbance"] = upper_medians.to_numpy()
     further_columns = further_columns.rename(
         columns=lambda column: column.replace("latency", "observed")
     )

@@ -7,7 +7,7 @@ with a bound is a bound as well, or says nothing about the peaks.
 import math
 from collections.abc import Sequence
 
-from experiments.analysis.estimates.cell import Cell
+from experiments.analysis.estimates.cell import Cell, with_disturbance
 from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.ratio import AnyRow, Ratio
 from experiments.metrics.bottlenecks.detection import AT_CAPACITY_SHARE
@@ -25,8 +25,8 @@ from experiments.schema.rows import Point, RunOrPoint, as_point
 
 def peak_cell(row: RunOrPoint) -> Cell:
     """Return the throughput of a run or a point, as a bound unless it is a peak."""
-    estimate = Estimate.stored(row, THROUGHPUT)
-    return Cell(as_point(row), THROUGHPUT, estimate._replace(bound=Bottleneck.of(row).bound))
+    estimate = Estimate.stored(row, THROUGHPUT)._replace(bound=Bottleneck.of(row).bound)
+    return Cell(as_point(row), THROUGHPUT, with_disturbance(estimate, row, THROUGHPUT))
 
 
 def speedup(row: RunOrPoint, baseline: RunOrPoint) -> Ratio:

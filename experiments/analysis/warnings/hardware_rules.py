@@ -96,7 +96,7 @@ ABOUT_HARDWARE = {
         finds=_has_starved_host,
         message="The machine could not give a host {lost_quota_share:.0%} of its soft quota, so "
         "the throughput is a lower bound",
-        manual_fix="Close other programs or lower the quota, and rerun into a new result folder.",
+        manual_fix="Close other programs and repeat the command, or lower the quota.",
         concerns=("throughput", "latency"),
     ),
     "exceeded-quota": Rule(

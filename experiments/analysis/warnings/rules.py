@@ -19,6 +19,11 @@ from experiments.analysis.warnings.run_facts import LATE_SHARE_MAX
 from experiments.metrics import offered_load
 from experiments.metrics.bottlenecks.detection import BATCH_SHARE_MAX, REAL_SATURATED_SHARE
 from experiments.metrics.compaction import CYCLES_MIN
+from experiments.metrics.disturbance import (
+    BACKGROUND_SHARE_MAX,
+    IDLE_BACKGROUND_SHARE,
+    are_disturbed,
+)
 from experiments.metrics.served_clients import STARVED_FACTOR, STARVED_SHARE_MAX
 from experiments.schema import bottleneck
 from experiments.schema.bottleneck import Cause
@@ -30,6 +35,8 @@ from experiments.suite.run_config import WINDOW_ERROR_MAX, RunConfig
 
 TOO_SHORT = "too-short"
 """The name of the only rule that is checked for each percentile."""
+
+BUSY_MACHINE = "busy-machine"
 
 MIXED_FRAMES = "mixed-frames"
 """The name of the only rule that also applies between several result folders."""
@@ -367,14 +374,15 @@ _ABOUT_THE_MEASUREMENT = {
         fix_recipe=_SPREAD_CLIENTS,
         concerns=("throughput", "latency"),
     ),
-    "busy-machine": Rule(
-        condition="Other programs used more than 10% of a machine's CPU, in a run on Ray without a "
-        "modelled CPU.",
-        # The kernel takes a few percent, and so does Ray on remote machines.
-        finds=lambda runs: (runs["background_cpu_share"] > 0.1) & ~runs["models_cpu"],
+    BUSY_MACHINE: Rule(
+        condition="In a run on Ray without a modelled CPU, other programs used more than "
+        f"{BACKGROUND_SHARE_MAX:.0%} of a machine's CPU, or more than {IDLE_BACKGROUND_SHARE:.0%} "
+        "while a host was starved. A run that used up its soft quota is exempt, unless it is from "
+        "a release up to 1.2. Of several attempts at a run, the least disturbed one counts.",
+        finds=are_disturbed,
         message="Other programs used {background_cpu_share:.0%} of the CPU during {runs}, which "
         "may have lowered throughput",
-        manual_fix="Close them and rerun into a new result folder.",
+        manual_fix="Close them and repeat the command, which measures only the disturbed runs.",
         concerns=("throughput", "latency"),
     ),
 }

@@ -8,6 +8,7 @@ from rich.text import Text
 
 from actors.notation.formatting import MISSING_VALUE, format_duration
 from experiments.analysis.estimates.estimate import Estimate
+from experiments.metrics.disturbance import is_disturbed
 from experiments.metrics.health import failure_reason
 from experiments.runner.observer import SweepObserver
 from experiments.runner.progress.state import CommandProgress
@@ -130,6 +131,8 @@ def _describe_result(row: Run) -> str:
     if row["limited_by"]:
         phrases.append(f"bottleneck: {short_name(Bottleneck.of(row))}")
     phrases.append("safety undecided" if is_undecided(row) else "safe")
+    if is_disturbed(row):
+        phrases.append("disturbed by other programs")
     line = ", ".join(phrases)
     return f"down: {row['outage']}. {line}" if row["outage"] else line
 

@@ -13,6 +13,7 @@ from experiments.runner.plan import Forecast
 from experiments.schema.peak_roles import BELOW, TRIAL
 from experiments.schema.questions import stored_config
 from experiments.schema.validity import OK
+from experiments.storage.attempts import planned_id
 from experiments.storage.store import ResultsWriter
 from experiments.suite import RunSpec
 
@@ -70,4 +71,4 @@ def _accepted_runs(stored: ResultsWriter) -> Iterator[RunSpec]:
     record = stored.record
     for run_id, row in stored.rows().items():
         if run_id in record.asked and run_id not in record.replaced and row["outcome"] == OK:
-            yield RunSpec(run_id, stored_config(row), row["repeat"])
+            yield RunSpec(planned_id(run_id), stored_config(row), row["repeat"])

@@ -88,6 +88,12 @@ def expected_s(runs: Sequence[RunSpec], at_once: int | None = None) -> float:
     return still_progress(map(Forecast, runs), at_once).remaining_s()
 
 
+def live_work_s(forecast: Iterable[Forecast]) -> float:
+    """Return the nominal time of the runs in real time, without the start of Ray."""
+    live = (entry for entry in forecast if entry.run.config.backend != "simulation")
+    return sum(_PendingRun.expected(entry).left_s for entry in live)
+
+
 def still_progress(forecast: Iterable[Forecast], at_once: int | None = None) -> "SweepProgress":
     """Return a `SweepProgress` for this machine with a frozen clock, so no time elapses."""
     at_once = at_once or available_cores()
@@ -119,6 +125,19 @@ class _PendingRun:
         if kind.is_simulated:
             return cls(kind, run_s(config))
         return cls(kind, run_s(config) + OVERHEAD_S + FURTHER_HOST_S * max(0, config.replicas - 3))
+
+    @classmethod
+    def expected(cls, entry: Forecast) -> Self:
+        """Return a run that has not started, with its weight."""
+        pending = cls.of(entry.run.config)
+        pending.weigh(entry)
+        return pending
+
+    def weigh(self, entry: Forecast) -> None:
+        """Set the `weight` to what a plan expects."""
+        self.weight = entry.runs + entry.likely_runs
+        if entry.run.config.pairing == "duet" and not self.kind.is_simulated:
+            self.weight /= 2
 
     @property
     def left_s(self) -> float:
@@ -174,13 +193,12 @@ class SweepProgress(SweepObserver):
             del self._pending[withdrawn_id]
         self._left_s.clear()
         self._simulator.pending_runs = self._ray.pending_runs = 0
-        for run, runs, likely_runs, *_ in forecast:
+        for entry in forecast:
+            run = entry.run
             if run.run_id not in self._pending:
                 self._pending[run.run_id] = _PendingRun.of(run.config)
             pending = self._pending[run.run_id]
-            pending.weight = runs + likely_runs
-            if run.config.pairing == "duet" and not pending.kind.is_simulated:
-                pending.weight /= 2
+            pending.weigh(entry)
             self._change_totals(pending, 1)
         self._update_estimate()
 

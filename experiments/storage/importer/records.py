@@ -22,6 +22,7 @@ from experiments.schema.rates import half_peak_rate_rps
 from experiments.schema.rows import Run, runs_in
 from experiments.schema.validity import is_valid, is_valid_run
 from experiments.storage.acceptance import Acceptance
+from experiments.storage.attempts import planned_id
 from experiments.storage.importer.membership import is_of_suite
 from experiments.storage.importer.revisions import Revision
 from experiments.storage.record import Code, Reason, Record, Replacement, Unfinished
@@ -114,7 +115,8 @@ def _has_peaks(asked: pd.DataFrame, settled: _Settled, repeats: int) -> bool:
 def _replacements(runs: pd.DataFrame) -> Iterator[tuple[str, Replacement]]:
     first_seeds = runs["seed"] - runs["repeat"]
     kinds = runs[["run_length", "dilation"]].assign(seed=first_seeds).drop_duplicates()
-    if len(kinds) == 1 and not runs["tuned"].any():
+    has_one_attempt_each = (runs["run_id"].map(planned_id) == runs["run_id"]).all()
+    if len(kinds) == 1 and has_one_attempt_each and not runs["tuned"].any():
         return  # No run can replace another. This saves much time.
     acceptance = Acceptance()
     rows = runs_in(runs)

@@ -9,7 +9,7 @@ from actors.protocols.config import CPU_COSTS
 from experiments.metrics.disturbance import are_disturbed, disturbance, is_disturbed
 
 
-def run(background_share: float, lost_share: float = math.nan, **columns: float):
+def run(background_share: float, lost_share: float = math.nan, **columns: float | str):
     conditions = {"background_cpu_share": background_share, "lost_quota_share": lost_share}
     return dict.fromkeys(CPU_COSTS, 0.0) | conditions | columns
 
@@ -20,7 +20,10 @@ CASES = {
     "virtual time": (run(math.nan), False),
     "modelled CPU": (run(0.5, cpu_us_per_message=5.0), False),
     "quota on an idle machine": (run(0.03, 0.04), False),
-    "quota on a busy machine": (run(0.2, 0.02), True),
+    "quota of time on a busy machine": (run(0.2, 0.02, limited_by="CPU"), True),
+    "absorbed by a quota of work": (run(0.4, 0.02, usual_probe_ms=0.1, limited_by="CPU"), False),
+    "below a quota of work": (run(0.4, 0.0, usual_probe_ms=0.1, limited_by="clients"), True),
+    "starved of a quota of work": (run(0.4, 0.2, usual_probe_ms=0.1, limited_by="machine"), True),
     "starved by other programs": (run(0.08, 0.13), True),
     "starved by its own quotas": (run(0.02, 0.6), False),
 }
@@ -41,3 +44,8 @@ def test_a_table_is_rated_like_its_rows() -> None:
 def test_the_disturbance_grows_with_the_load_of_other_programs() -> None:
     assert disturbance(run(0.05)) < disturbance(run(0.2)) < disturbance(run(0.4))
     assert disturbance(run(0.2, 0.15)) < disturbance(run(0.4, 0.5))
+
+
+def test_of_two_starved_runs_the_one_that_lost_less_quota_is_less_disturbed() -> None:
+    starved = {"usual_probe_ms": 0.1, "limited_by": "machine"}
+    assert disturbance(run(0.45, 0.12, **starved)) < disturbance(run(0.3, 0.26, **starved))

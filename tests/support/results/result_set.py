@@ -309,6 +309,7 @@ def _run(protocol: str, replicas: int, clients: int, repeat: int, noise: float) 
         "layout": "",
         "version_mismatch": "",
         "background_cpu_share": 0.02,
+        "disturbance": 0.2,
         "started_at": f"2026-03-0{1 + repeat}T10:00:00+00:00",
         "wall_s": 6.5,
         "results_format": RESULTS_FORMAT,
