@@ -44,7 +44,7 @@ class Change(StrEnum):
     RUNS = "runs"
     """A table of runs was written."""
     SCORECARDS = "scorecards"
-    """The scorecard of a reproduction was written."""
+    """The scorecard of a reproduction was written, or a table of its runs."""
 
 
 def trigger(trigger_id: str, change: Change) -> Any:
@@ -139,7 +139,8 @@ def tokens(results: ResultIndex, changes: Iterable[Change], folder: str = "") ->
         elif change == Change.RUNS:
             state += _stamps_within(results, RUNS_FILE, folder)
         elif change == Change.SCORECARDS:
-            state += _stamps_within(results, SCORECARD, folder)
+            for reproduction, stamp in _stamps_within(results, SCORECARD, folder):
+                state += [reproduction, stamp, *_stamps_within(results, RUNS_FILE, reproduction)]
         token_by_change[change] = blake2b(repr(state).encode(), digest_size=8).hexdigest()
     return token_by_change
 

@@ -88,6 +88,7 @@ def _error_bars(series: Series) -> dict[str, Any] | None:
     return {
         "array": [high - y for y, (_, high) in ends],
         "arrayminus": [y - low for y, (low, _) in ends],
+        "visible": True,
         "thickness": 1.2,
         "width": 4,
     }

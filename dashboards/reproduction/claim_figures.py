@@ -24,7 +24,7 @@ from experiments.text import with_bound
 from experiments.text.numbers import TIMES, times_text
 
 _ROOM_FOR_LABELS = 1.12
-_SPEEDUP_TITLE = "Speedup of S-Paxos vs. hosts, at peak throughput"
+_SPEEDUP_TITLE = "Peak speedup of S-Paxos vs. hosts"
 
 
 def draw_speedups(scores: Sequence[Score]) -> go.Figure | None:

@@ -7,16 +7,30 @@ paper's claims are judged on modelled and on real hosts, so a row also quotes th
 from collections.abc import Mapping, Sequence
 from functools import cache
 from pathlib import Path
-from typing import NamedTuple
+from typing import NamedTuple, get_args
 
+from actors.notation.formatting import joined
 from experiments.reproduction import of_real_hosts
 from experiments.reproduction.claims import in_groups
-from experiments.reproduction.groups import PAPER, Group, remark_on
+from experiments.reproduction.groups import MEANINGS, PAPER, Group, remark_on
 from experiments.reproduction.real_hosts.place import place_of_hardware, place_of_reproduction
 from experiments.reproduction.real_hosts.stored import built_in_measurement, hardware_of
-from experiments.storage.reproduction_files import VERDICT_COLOURS, Score, read_scores
+from experiments.storage.reproduction_files import VERDICT_COLOURS, Score, Verdict, read_scores
 
 _MARK = "\N{DAGGER}"
+
+_RANGES = (
+    "A range in parentheses is the 95% confidence interval of a speedup or a change, and otherwise "
+    "the spread of the repeats."
+)
+
+
+class Tag(NamedTuple):
+    """A few words about a reproduction, which unfold to their explanation."""
+
+    text: str
+    colour: str
+    explanation: str
 
 
 class Side(NamedTuple):
@@ -70,18 +84,30 @@ class ClaimTable(NamedTuple):
         return "Claim", self.group.claimant, "Ours", "Verdict"
 
     @property
-    def counts(self) -> list[tuple[str, str]]:
-        """The row count per verdict, as text, with the verdict's colour."""
+    def counts(self) -> list[Tag]:
+        """The row count per verdict, with the verdict's colour and meaning."""
         counts = self.group.counts([row.score for row in self.rows])
         colours = {row.score["verdict"]: row.colour for row in self.rows}
-        return [(text, colours.get(verdict, "gray")) for verdict, text in counts.items()]
+        return [
+            Tag(text, colours.get(verdict, "gray"), MEANINGS[verdict])
+            for verdict, text in counts.items()
+        ]
+
+    @property
+    def legend(self) -> dict[str, str]:
+        """The meaning of each verdict in its rows."""
+        shown = {row.score["verdict"] for row in self.rows}
+        verdicts = (verdict for verdict in get_args(Verdict) if verdict in shown)
+        return {self.group.word_for(verdict): MEANINGS[verdict] for verdict in verdicts}
 
     @property
     def footnote(self) -> str:
         """The line below it."""
+        has_ranges = any("(" in row.score["ours"] for row in self.rows)
+        ranges = _RANGES if has_ranges else ""
         if any(row.mark for row in self.rows):
-            return f"{_MARK} This number has a caveat. Expand the row to read it."
-        return "Expand a row for details."
+            return joined(ranges, f"{_MARK} This number has a caveat. Expand the row to read it.")
+        return joined(ranges, "Expand a row for details.")
 
 
 @cache

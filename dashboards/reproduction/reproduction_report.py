@@ -20,7 +20,9 @@ from typing import Any, NamedTuple
 import pandas as pd
 import plotly.graph_objects as go
 
+from actors.notation.formatting import joined
 from dashboards.figures.catalogue import CATALOGUE
+from dashboards.figures.drawing.layout import View
 from dashboards.figures.failures import Failure, attempt
 from dashboards.figures.style import theme
 from dashboards.playground import player
@@ -30,7 +32,7 @@ from dashboards.report.run_table import environment
 from dashboards.reproduction import claim_table, provenance
 from dashboards.reproduction.claim_evidence import draw_evidence
 from dashboards.reproduction.claim_figures import draw_cost, draw_main_claim
-from dashboards.reproduction.claim_table import ClaimTable, Side
+from dashboards.reproduction.claim_table import ClaimTable, Side, Tag
 from dashboards.reproduction.claim_warnings import ClaimWarnings
 from experiments.analysis import group_by_rule
 from experiments.analysis.warnings.result_checks import RuleSummary, at_percentile, check_results
@@ -59,11 +61,24 @@ _ONE_REQUEST_LESSON = "1"
 _PROTOCOLS_OF_PAPER = ("multipaxos", "jpaxos", "spaxos")
 """The protocols that the S-Paxos paper and the claims about its messages compare."""
 
+_MODELLED_HOSTS = "The hosts' CPUs and links are modelled, with the costs of a profile."
+_QUICK = Tag(
+    "quick: fewer and shorter runs",
+    "gray",
+    "This is a run with --quick. Without it, there are more points and repeats, and the intervals "
+    "are narrower.",
+)
+_ERROR_BARS = "Error bars show the spread of the repeats, or a speedup's 95% confidence interval."
 
+_CLIENT_CURVE = "throughput_by_clients"
+_LATENCY_CURVE = "latency_by_clients"
+_MEDIAN = {"percentile": "p50"}
+
+_MARGIN_ABOVE = 26 + theme.TITLE_PIXELS
 _AXIS_TITLE = {"title": {"font": {"size": 12}, "standoff": 8}}
 _BESIDE_EACH_OTHER = {
     "height": 300,
-    "margin": {"l": 8, "r": 16, "t": 24 + theme.TITLE_PIXELS, "b": 8},
+    "margin": {"l": 8, "r": 16, "b": 8},
     "legend": theme.LEGEND_BELOW | {"font": {"size": 12}},
     "xaxis": _AXIS_TITLE,
     "yaxis": _AXIS_TITLE,
@@ -78,6 +93,8 @@ class MainFigure(NamedTuple):
     drawn: go.Figure | Failure
     source: Figure | None = None
     """None if it is drawn from the scorecard."""
+    options: Mapping[str, str] = {}
+    """The options with which the plot of `source` draws it."""
 
 
 class Opening(NamedTuple):
@@ -85,8 +102,8 @@ class Opening(NamedTuple):
 
     title: str
     headline: Headline
-    tags: list[tuple[str, str]]
-    """Where it ran, the main table's counts, and general or headline warnings, with colours."""
+    tags: list[Tag]
+    """Where it ran, the main table's counts, and general or headline warnings."""
     figures: list[MainFigure]
     tables: list[ClaimTable]
     """The first is the main one. The others are folded."""
@@ -94,6 +111,13 @@ class Opening(NamedTuple):
     hardware: list[str]
     """Sentences about real hosts; none if they are modelled."""
     warnings: list[RuleSummary]
+
+    @property
+    def caption(self) -> str:
+        """The paragraph below the figures."""
+        drawn = (figure.drawn for figure in self.figures if isinstance(figure.drawn, go.Figure))
+        has_error_bars = any(map(theme.has_error_bars, drawn))
+        return joined(self.headline.loads, _ERROR_BARS if has_error_bars else "")
 
 
 def available_figures(folder: Path) -> list[Figure]:
@@ -161,15 +185,19 @@ def opening(folder: Path, figures: Sequence[Figure], others: Sequence[Side] = ()
         of_claims = ClaimWarnings.of(side.scores, runs, warnings)
         summaries = group_by_rule(warnings, runs)
     tables = claim_table.tables(side, other, of_claims.by_claim)
-    tags = [(side.place, "gray")]
+    hardware = hardware_of(folder)
+    facts = describe_hardware(hardware, runs_by_suite(folder)) if hardware else []
+    tags = [Tag(side.place, "gray", joined(*facts[:2]) or _MODELLED_HOSTS)]
     if is_quick(folder):
-        tags.append(("quick: fewer and shorter runs", "gray"))
+        tags.append(_QUICK)
     if tables:
         tags += tables[0].counts
     headline = read_headline(folder, side.scores)
-    warned = dict.fromkeys([*headline.warnings, *map(rule_name, of_claims.general)])
-    tags += [(name, "yellow") for name in warned]
-    hardware = hardware_of(folder)
+    tags += [
+        _warning_tag(summary)
+        for summary in summaries
+        if summary.name in of_claims.general or rule_name(summary.name) in headline.warnings
+    ]
     return Opening(
         title=evaluation_of(folder).title,
         headline=headline,
@@ -177,7 +205,7 @@ def opening(folder: Path, figures: Sequence[Figure], others: Sequence[Side] = ()
         figures=_main_figures(folder, figures, side, other),
         tables=tables,
         outdated=_outdated_note(side.scores),
-        hardware=describe_hardware(hardware, runs_by_suite(folder)) if hardware else [],
+        hardware=facts,
         warnings=summaries,
     )
 
@@ -201,6 +229,11 @@ def render(folder: Path, figures: Sequence[Figure]) -> str:
         commands=provenance.commands(folder),
         suites=suites,
     )
+
+
+def _warning_tag(summary: RuleSummary) -> Tag:
+    colour = "gray" if summary.rule.severity == "note" else "yellow"
+    return Tag(rule_name(summary.name), colour, summary.text)
 
 
 def _suites(figures: Sequence[Figure]) -> list[str]:
@@ -264,23 +297,26 @@ def _outdated_note(scores: Sequence[Score]) -> str:
 # --- Figures ------------------------------------------------------------------------------------
 
 
-def draw(folder: Path, figure: Figure) -> go.Figure | None:
+def draw(folder: Path, figure: Figure, **options: Any) -> go.Figure | None:
     """Draw a figure of the evaluation. Return None if it has no valid runs.
 
-    `figure` must have suites. Raises ResultsError.
+    `figure` must have suites. `options` are those of a `View`. Raises ResultsError.
     """
     runs = _runs(folder, figure.suites)
     if not is_valid(runs).any():
         return None
     # The folder of the first suite is enough. A figure of several suites is drawn from the points
     # of `runs` alone, and reads no further tables from a folder.
-    return CATALOGUE[figure.plot].draw(folder / figure.suites[0], runs)
+    return CATALOGUE[figure.plot].draw(folder / figure.suites[0], runs, View(**options))
 
 
 def _main_figures(
     folder: Path, figures: Sequence[Figure], side: Side, other: Side | None
 ) -> list[MainFigure]:
-    """Return the evaluation's main figure and, if there is room beside it, the speedup."""
+    """Return the evaluation's main figure and, if there is room beside it, the speedup.
+
+    A client curve comes with its latency, because throughput at a client count says little alone.
+    """
     main_figures = []
     if leading := _leading_figure(folder, figures):
         main_figures.append(leading)
@@ -288,11 +324,29 @@ def _main_figures(
             leading.drawn.update_layout(title=None)
             if "xaxis2" in leading.drawn.layout:  # Several panels need the whole width.
                 return main_figures
-            leading.drawn.update_layout(_BESIDE_EACH_OTHER)
+            _fit_into_row(leading.drawn)
+        if leading.source and leading.source.plot == _CLIENT_CURVE:
+            main_figures += _latency_curve(folder, leading.source)
     if of_claim := draw_main_claim(side, other):
         title, drawn = of_claim
-        main_figures.append(MainFigure(title, drawn.update_layout(_BESIDE_EACH_OTHER)))
+        main_figures.append(MainFigure(title, _fit_into_row(drawn)))
     return main_figures
+
+
+def _fit_into_row(figure: go.Figure) -> go.Figure:
+    """Give a figure the size of its neighbours. Notes above its panel keep their room."""
+    margin_above = max(figure.layout.margin.t or 0, _MARGIN_ABOVE)
+    return figure.update_layout(_BESIDE_EACH_OTHER, title=None, margin_t=margin_above)
+
+
+def _latency_curve(folder: Path, client_curve: Figure) -> list[MainFigure]:
+    """Return a list with the median latency in the runs of a client curve, or an empty list."""
+    figure = client_curve._replace(title="Median latency vs. clients", plot=_LATENCY_CURVE)
+    drawn = attempt(CATALOGUE[figure.plot].plot, partial(draw, folder, figure, **_MEDIAN))
+    if isinstance(drawn, go.Figure):
+        _fit_into_row(drawn)
+    title = _title_with_hosts(folder, figure)
+    return [] if drawn is None else [MainFigure(title, drawn, figure, _MEDIAN)]
 
 
 def _leading_figure(folder: Path, figures: Sequence[Figure]) -> MainFigure | None:
@@ -309,7 +363,7 @@ def _leading_figure(folder: Path, figures: Sequence[Figure]) -> MainFigure | Non
 def _title_with_hosts(folder: Path, figure: Figure) -> str:
     """Return a figure's title, with the host count of a load curve. Its neighbour varies that."""
     host_counts = _runs(folder, figure.suites)["replicas"].unique()
-    if figure.plot == "throughput_by_clients" and len(host_counts) == 1:
+    if figure.plot in (_CLIENT_CURVE, _LATENCY_CURVE) and len(host_counts) == 1:
         return f"{figure.title} on {host_counts[0]} hosts"
     return figure.title
 

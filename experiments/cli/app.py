@@ -115,7 +115,8 @@ def reproduce(
     We have read only the paper's abstract: the claims come from published notes and the
     authors' code.
     """
-    from experiments.cli.scorecards import show_reproduction, show_validation
+    from experiments.cli.scorecards import show_validation
+    from experiments.cli.verdicts import show_reproduction
     from experiments.reproduction import reproduce as reproduction
     from experiments.reproduction.selection import wanted_figures
     from experiments.suite.evaluations import suites_of

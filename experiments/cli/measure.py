@@ -6,16 +6,14 @@ from pathlib import Path
 from rich.text import Text
 
 from actors.notation.formatting import counted, format_duration, listed
-from experiments.cli.scorecards import print_peaks, print_remark, show_reproduction
+from experiments.cli.verdicts import print_remark, show_reproduction
 from experiments.errors import EXIT_FAILED
 from experiments.reproduction import measure as measuring
 from experiments.reproduction.folder import Reproduction
-from experiments.reproduction.measure import MeasurementPlan, machine_warnings
+from experiments.reproduction.measure import MeasurementPlan
 from experiments.reproduction.of_real_hosts import PREFIX, why_not_testable
-from experiments.reproduction.readings import Points
-from experiments.reproduction.real_hosts.descriptions import describe_hardware, describe_hosts
+from experiments.reproduction.real_hosts.descriptions import describe_hosts
 from experiments.reproduction.real_hosts.hardware import HOST_COUNTS, Setup
-from experiments.reproduction.real_hosts.stored import runs_by_suite, summarise
 from experiments.runner.progress.machine_pace import least_slowness
 from experiments.runner.progress.time_estimate import expected_s
 from experiments.runner.survey.cpu_quota import are_too_small
@@ -60,13 +58,6 @@ def measure(
 
 def _show(ended: Reproduction, console: Terminal) -> int:
     """Print the results of a measurement, and return the exit code."""
-    measurement = summarise(ended.folder)
-    console.print()
-    _print_peaks(measurement.points, console)
-    for warning in machine_warnings(ended.folder):
-        console.print(Text(f"{warning}\n", "yellow"))
-    hardware = describe_hardware(measurement.hardware, runs_by_suite(ended.folder))
-    console.print(Text(" ".join(hardware) + "\n"))
     show_reproduction(ended, console)
     return 0 if ended.has_succeeded else EXIT_FAILED
 
@@ -107,7 +98,3 @@ def _print_plan(plan: MeasurementPlan, console: Terminal) -> None:
         for reason in dict.fromkeys(reasons.values()):
             print_remark(reason, console)
         console.print()
-
-
-def _print_peaks(points: Points, console: Terminal) -> None:
-    print_peaks(points, console)

@@ -12,7 +12,24 @@ _T_975 = (
 )
 """Student's t at 97.5%, by degrees of freedom; between these, linear in their reciprocal."""
 
+_ANGLES = 1000
+"""The steps of the numerical integration. They give a quantile to four digits."""
+
 
 def student_t_975(freedom: ArrayLike) -> NDArray[np.float64]:
     """Return the 97.5% quantile of Student's t with at least 1 degree of freedom."""
     return np.interp(1 / np.asarray(freedom), 1 / _DEGREES_OF_FREEDOM, _T_975)
+
+
+def simultaneous_t(freedom: float, intervals: int) -> float:
+    """Return the quantile with which several intervals all hold with 95% confidence (Bonferroni).
+
+    `freedom` must be finite, and at least 1.
+    """
+    if intervals == 1:
+        return float(student_t_975(freedom))
+    # With t = sqrt(freedom) * tan(angle), the density is proportional to cos(angle)^(freedom - 1).
+    angles = np.linspace(0, math.pi / 2, _ANGLES)
+    areas = np.append(0, np.cos((angles[:-1] + angles[1:]) / 2) ** (freedom - 1)).cumsum()
+    angle = np.interp(1 - 0.05 / intervals, areas / areas[-1], angles)
+    return math.sqrt(freedom) * math.tan(angle)

@@ -8,13 +8,22 @@ from typing import Any, NamedTuple
 import numpy as np
 import pandas as pd
 
+from actors.notation.formatting import joined
 from experiments.analysis.estimates.estimate import Estimate
 from experiments.reproduction.groups import PAPER, Group
-from experiments.reproduction.readings import NotMeasuredError, Points, select
+from experiments.reproduction.readings import NotMeasuredError, Points, has_disturbed_runs, select
 from experiments.storage.claim_evidence import Evidence, Series
 from experiments.storage.reproduction_files import Score, Verdict
 
+AGAINST: tuple[Verdict, ...] = ("trend", "not reproduced")
+"""The verdicts which say that our result falls short of a claim."""
+
 _INTERVAL_STEPS = 101
+
+_DISTURBED = (
+    "Other programs disturbed some runs, so this is no evidence against the claim. Repeat the "
+    "command on a quieter machine."
+)
 
 
 class Finding(NamedTuple):
@@ -66,11 +75,15 @@ class Claim(NamedTuple):
         return select(table, self.filter)
 
     def score(self, points: Points) -> Score:
-        """Judge it, and return its row of the scorecard."""
+        """Judge it, and return its row of the scorecard. Disturbed runs never count against it."""
         try:
             finding = self.judge(points)
         except NotMeasuredError as error:
             finding = Finding("nothing", "not measured", str(error))
+        deciding = (self.chosen(points[suite]) for suite in self.suites)
+        if finding.verdict in AGAINST and any(map(has_disturbed_runs, deciding)):
+            caveat = joined(finding.caveat, _DISTURBED)
+            finding = finding._replace(verdict="undecided", caveat=caveat)
         return Score(
             id=self.claim_id,
             claim=self.claim,

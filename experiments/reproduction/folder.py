@@ -10,6 +10,7 @@ from typing import NamedTuple
 from actors.notation.text_files import SIDE_FILE
 from experiments.errors import InputError
 from experiments.reproduction.claims import CLAIMS, Points, points_of
+from experiments.reproduction.preliminary import PreliminarySpeedups
 from experiments.runner.other_program import OtherProgram, has_all_answers
 from experiments.runner.suite_run import Command, print_nothing_to_run, this_command
 from experiments.runner.sweep import missing_runs
@@ -121,12 +122,13 @@ def run_and_judge(
     }
     _note_command(folder)
     has_succeeded = True
+    observers = [PreliminarySpeedups(folder, console)]
     with Command(name, folder, console, address=address) as command:
         command.plan(to_run)
         scores = _store(folder, judge(points))
         for path, suite in to_run.items():
             prepare(suite)
-            has_succeeded &= command.run(suite, path).has_succeeded
+            has_succeeded &= command.run(suite, path, observers).has_succeeded
             points[path.name] = points_of(files.runs_of_suite(path))
             scores = _store(folder, judge(points))
     if to_run and not command.has_run:

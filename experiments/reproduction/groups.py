@@ -1,10 +1,22 @@
 """The groups of claims, by who makes them. Each group is counted separately."""
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple, get_args
 
 from experiments.storage.reproduction_files import Score, Verdict
+
+MEANINGS: Mapping[Verdict, str] = {
+    "reproduced": "Our result matches the claim or exceeds it.",
+    "trend": "Our result shows the claimed effect, but not its size.",
+    "not reproduced": "Our result contradicts the claim.",
+    "undecided": "Noise, a bound or a busy machine leaves either answer possible.",
+    "fitted": "The model was fitted to this number, so it is no evidence.",
+    "assumed": "The model assumes this result, so it is no evidence.",
+    "not testable": "This hardware lacks something that the claim needs.",
+    "not measured": "Runs that the claim needs failed or are missing.",
+}
+"""What each verdict says, for a reader who has not read the manual."""
 
 
 class ClaimSource(NamedTuple):

@@ -6,11 +6,12 @@ from typing import NamedTuple
 
 from actors.notation.formatting import listed
 from experiments.analysis.estimates.estimate import Estimate
-from experiments.analysis.estimates.speedups import peak_cell
+from experiments.reproduction.main_claim import CLAIMED_RATIO, exceeds_claim
 from experiments.reproduction.main_result import MainResult, main_score, read_main_result
 from experiments.reproduction.of_paper import ASSUMED_SHARE
-from experiments.reproduction.paper_rules import CLAIMED_RATIO, CLAIMED_TO_GROW_UP_TO, exceeds_claim
-from experiments.reproduction.readings import COMPARED
+from experiments.reproduction.paper_rules import CLAIMED_TO_GROW_UP_TO
+from experiments.reproduction.preliminary import speedups_so_far
+from experiments.reproduction.readings import COMPARED, peak_estimate
 from experiments.reproduction.real_hosts.peak_table import SATURATING
 from experiments.schema.rows import Point
 from experiments.storage.reproduction_files import Score, Verdict, known_options
@@ -52,7 +53,7 @@ def read_headline(folder: Path, scores: Sequence[Score]) -> Headline:
         return Headline()
     score = main_score(scores)
     if score is None:
-        return Headline(f"No runs have tested {_CLAIM} the throughput yet.", premises=[SECOND_HAND])
+        return Headline(_preliminary_finding(speedups_so_far(folder)), premises=[SECOND_HAND])
     if "evidence" not in score:  # Release 0.3.0 did not search for the peaks.
         return Headline(premises=[SECOND_HAND])
     return headline_of(read_main_result(folder, score))
@@ -70,6 +71,13 @@ def headline_of(result: MainResult) -> Headline:
     return Headline(_finding(result), warnings, premises, _loads(result))
 
 
+def _preliminary_finding(speedups: Mapping[int, Estimate]) -> str:
+    if not speedups:
+        return f"No runs have tested {_CLAIM} the throughput yet."
+    by_hosts = listed(f"{spelled_out_times(each)} on {n} hosts" for n, each in speedups.items())
+    return f"So far, the speedup of S-Paxos over JPaxos is {by_hosts}, which is preliminary."
+
+
 def _finding(result: MainResult) -> str:
     condition = "In the model" if result.is_modelled else "With small requests"
     speedup = result.speedups[result.hosts]
@@ -79,15 +87,17 @@ def _finding(result: MainResult) -> str:
             "because both throughputs are only bounds."
         )
     fewest_hosts = min(hosts for hosts, each in result.speedups.items() if each.bound != "unknown")
-    speedups = f"{_times(result.speedups[fewest_hosts])} the throughput of JPaxos"
-    speedups += f" on {fewest_hosts} hosts"
+    # The verdict may rest on the interval, so the judged speedup states it.
+    judged = spelled_out_times(speedup) if speedup.bound == "exact" else _times(speedup)
+    speedups = f"{judged} the throughput of JPaxos on {result.hosts} hosts"
     if fewest_hosts < result.hosts:
-        speedups += f" and {_times(speedup)} on {result.hosts}"
+        speedups = f"{_times(result.speedups[fewest_hosts])} the throughput of JPaxos"
+        speedups += f" on {fewest_hosts} hosts and {judged} on {result.hosts}"
     relation = _RELATIONS.get(result.verdict, "neither confirms nor refutes")
     if result.verdict == "reproduced" and exceeds_claim(speedup):
         relation = "exceeds"
     claim = _CLAIM
-    if result.hosts < CLAIMED_TO_GROW_UP_TO:
+    if max(result.speedups) < CLAIMED_TO_GROW_UP_TO:
         claim += f" on up to {CLAIMED_TO_GROW_UP_TO} hosts"
     return f"{condition}, S-Paxos reaches {speedups}, which {relation} {claim}."
 
@@ -114,7 +124,7 @@ def _loads(result: MainResult) -> str:
 
 
 def _load(peak: Point) -> str:
-    rate = estimate_text(_without_interval(peak_cell(peak).estimate), "requests/s")
+    rate = estimate_text(_without_interval(peak_estimate(peak)), "requests/s")
     latency = estimate_text(_without_interval(Estimate.of(peak, "latency_ms_p50")), "ms")
     return (
         f"{COMPARED[peak['protocol']]} serves {rate} to {peak['clients']:,} clients at a median "

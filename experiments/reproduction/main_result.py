@@ -42,18 +42,15 @@ class MainResult(NamedTuple):
     verdict: Verdict
     is_modelled: bool
     speedups: Mapping[int, Estimate]
-    """By host count, up to the one that is judged. Empty if runs are missing."""
+    """By host count, as far as the claim covers them. Empty if runs are missing."""
+    hosts: int = 0
+    """The host count at which the claim is judged."""
     peaks: Mapping[str, Point] = {}
     """Each protocol's peak at the judged host count. Empty if the runs cannot be read."""
     warnings: Sequence[str] = ()
     """The names of the rules that warn about the throughput of its runs."""
     other_shares: Sequence[tuple[float, Estimate]] = ()
     """The model's speedup with the largest and the smallest execution share, if they were run."""
-
-    @property
-    def hosts(self) -> int:
-        """The host count at which the claim is judged."""
-        return max(self.speedups)
 
 
 def main_score(scores: Sequence[Score]) -> Score | None:
@@ -66,17 +63,19 @@ def read_main_result(folder: Path, score: Score) -> MainResult:
     evidence = score.get("evidence")
     speedups = _speedups(evidence.series[0]) if evidence else {}
     result = MainResult(score["verdict"], score["id"] == _MODELLED_ID, speedups)
-    if not speedups:
+    if not (evidence and speedups):
         return result
+    hosts = int(evidence.judged_x or max(speedups))  # Up to 1.2, the most hosts were judged.
     claim = find_claim(score["id"])
     assert claim is not None, score["id"]
     (suite,) = claim.suites
     runs = _readable_runs(folder, (suite, *claim.caveat_suites))
     points = {name: points_of(table) for name, table in runs.items()}
     return result._replace(
-        peaks=_peaks(points, suite, result.hosts),
+        hosts=hosts,
+        peaks=_peaks(points, suite, hosts),
         warnings=_warnings(runs[suite]) if suite in runs else (),
-        other_shares=of_paper.speedups_at_extreme_shares(points, result.hosts),
+        other_shares=of_paper.speedups_at_extreme_shares(points, hosts),
     )
 
 

@@ -13,11 +13,9 @@ from pathlib import Path
 from typing import NamedTuple
 
 import msgspec
-import pandas as pd
 
 from actors.notation.formatting import listed
 from actors.operating_system import equal_threads, pin_thread
-from experiments.analysis.warnings.result_checks import check_results, group_by_rule
 from experiments.errors import InputError
 from experiments.reproduction import of_real_hosts
 from experiments.reproduction.folder import (
@@ -29,22 +27,16 @@ from experiments.reproduction.folder import (
 )
 from experiments.reproduction.real_hosts import suites
 from experiments.reproduction.real_hosts.hardware import TEST_BED_MBIT_S, Hardware, Setup
-from experiments.reproduction.real_hosts.stored import HARDWARE_KEY, hardware_of, runs_by_suite
+from experiments.reproduction.real_hosts.stored import HARDWARE_KEY, hardware_of
 from experiments.reproduction.real_hosts.survey import find_hardware
 from experiments.reproduction.selection import measured_figures, wanted_figures
 from experiments.runner.sweep import missing_runs
-from experiments.schema.validity import is_valid
 from experiments.suite import RunSpec, Suite, evaluations
 from experiments.terminal import Terminal
 from experiments.testbed import network, testbed
 from experiments.testbed.network import UNLIMITED, Limits
 from experiments.testbed.testbed import OWN_TEST_BED_VARIABLE, is_on_own_test_bed
 
-_ABOUT_THE_MACHINE = (
-    "busy-machine", "starved-host", "saturated-machine", "changing-speed", "sleeping-cores",
-    "contended-core", "small-socket-buffer",
-)  # fmt: skip
-"""The warnings that the terminal shows."""
 
 
 class MeasurementPlan(NamedTuple):
@@ -186,13 +178,3 @@ def _set_limits(suite: Suite) -> None:
         rate_mbit_s = TEST_BED_MBIT_S if suite.name in suites.WITH_SLOW_LINKS else 0
         bed = testbed.find(int(os.environ[OWN_TEST_BED_VARIABLE]))
         bed.set_limits(Limits(rate_mbit_s=rate_mbit_s, cores=0))
-
-
-def machine_warnings(folder: Path) -> list[str]:
-    """Return the warnings about the machine that a measurement's runs had."""
-    tables = runs_by_suite(folder).values()
-    if not tables:
-        return []
-    runs = pd.concat(tables, ignore_index=True)
-    summaries = group_by_rule(check_results(runs[is_valid(runs)]))
-    return [summary.text for summary in summaries if summary.name in _ABOUT_THE_MACHINE]

@@ -13,15 +13,13 @@ from actors.notation.formatting import joined
 from experiments.model.model_errors import Statistic
 from experiments.reproduction.claim import Claim, Finding, grade, series_of
 from experiments.reproduction.groups import MEASURED
+from experiments.reproduction.main_claim import judge_ratio, judged_hosts, ratios_by_hosts
 from experiments.reproduction.measurements import Source, sources
 from experiments.reproduction.paper_rules import (
     LIGHT_LOAD_PERCENT_MAX,
     grade_latency,
     judge_growth,
-    judge_ratio,
-    judged_hosts,
     latency_evidence,
-    ratios_by_hosts,
 )
 from experiments.reproduction.readings import Points
 from experiments.storage.claim_evidence import Evidence, Mark

@@ -18,6 +18,7 @@ from experiments.analysis.estimates.estimate import Estimate
 from experiments.reproduction import paper_rules as rules
 from experiments.reproduction.claim import Claim, CostFigure, Finding, series_of
 from experiments.reproduction.groups import PAPER
+from experiments.reproduction.main_claim import judge_ratio, judged_hosts
 from experiments.reproduction.of_model import ratio_with_backend
 from experiments.reproduction.readings import (
     NotMeasuredError,
@@ -44,12 +45,12 @@ _BY_ASSUMPTION = (
 
 
 def _judge_spaxos_ratio(points: Points) -> Finding:
-    finding = rules.judge_ratio(points, _REPLICAS)
+    finding = judge_ratio(points, _REPLICAS)
     reason = finding.reason
     with suppress(NotMeasuredError):  # A quick reproduction has no runs on Ray.
         reason += f" On Ray actors it is {spelled_out_times(ratio_with_backend(points, 'ray'))}."
     by_share = _ratios_by_share(points)
-    extremes = _extremes(by_share, rules.judged_hosts(points, _REPLICAS))
+    extremes = _extremes(by_share, judged_hosts(points, _REPLICAS))
     dependence = _dependence_on_share(
         [(share, spelled_out_times(ratio)) for share, ratio in extremes]
     )

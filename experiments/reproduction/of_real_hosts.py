@@ -14,6 +14,7 @@ from experiments.reproduction import of_paper
 from experiments.reproduction import paper_rules as rules
 from experiments.reproduction.claim import Claim, Finding, agreed, grade, possible_values, series_of
 from experiments.reproduction.groups import MODEL, REAL_HOSTS, is_testable
+from experiments.reproduction.main_claim import CLAIMED_RATIO, judge_ratio
 from experiments.reproduction.readings import COMPARED, NotMeasuredError, Points, fastest, measured
 from experiments.reproduction.real_hosts import prediction
 from experiments.reproduction.real_hosts.hardware import PREDICTED_HOSTS, Hardware
@@ -62,7 +63,7 @@ def both_speedups(scores: Sequence[Score]) -> Evidence | None:
         replace(cpus.series[0], name="CPU-bound (small requests)", is_secondary=True),
         replace(links.series[0], name="link-bound (large requests)"),
     )
-    mark = replace(cpus.mark, label=f"paper: up to {rules.CLAIMED_RATIO} times")
+    mark = replace(cpus.mark, label=f"paper: up to {CLAIMED_RATIO} times")
     return replace(cpus, series=series, mark=mark, kind="bars")
 
 
@@ -70,7 +71,7 @@ def why_not_testable(hardware: Hardware) -> dict[str, str]:
     """Return the claims that some hardware cannot test, by their ids without `PREFIX`."""
     reasons = {}
     hosts = hardware.hosts_max
-    if hosts < rules.CLAIMED_RATIO:
+    if hosts < CLAIMED_RATIO:
         reasons["spaxos-ratio"] = (
             f"Only {hosts} hosts fit on this hardware, which caps the speedup at {hosts} times."
         )
@@ -99,7 +100,7 @@ def why_not_testable(hardware: Hardware) -> dict[str, str]:
 
 
 def _judge_ratio(points: Points) -> Finding:
-    finding = rules.judge_ratio(points, REPLICAS)
+    finding = judge_ratio(points, REPLICAS)
     most_hosts = points[REPLICAS]["replicas"].max()
     if most_hosts >= rules.CLAIMED_TO_GROW_UP_TO:
         return finding

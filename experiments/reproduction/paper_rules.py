@@ -3,7 +3,7 @@
 Each rule takes the names of the suites to judge by. `of_paper`, `of_java` and `of_real_hosts` apply
 them to their own suites, and add what their hosts assume. The thresholds say how close our value
 must come to the claim to count as reproduced, or at least as the same trend.
-docs/internals/claims.md names the source of each claim.
+`main_claim` has the rule for the speedup. docs/internals/claims.md names the source of each claim.
 """
 
 from collections.abc import Collection, Mapping
@@ -45,8 +45,6 @@ from experiments.storage.claim_evidence import Evidence, Mark
 from experiments.storage.reproduction_files import Verdict
 from experiments.text.numbers import spelled_out, spelled_out_rate, spelled_out_times
 
-CLAIMED_RATIO = 5
-
 CLAIMED_TO_GROW_UP_TO = 11
 """Replicas up to which the paper claims that the throughput of S-Paxos grows."""
 
@@ -74,50 +72,6 @@ _NO_DECLINE = (
 
 
 # --- S-Paxos ------------------------------------------------------------------------------------
-
-
-def ratios_by_hosts(points: Points, suite: str) -> dict[int, Estimate]:
-    """Return the speedup of S-Paxos over JPaxos, by host count."""
-    jpaxos = measured(points, suite, "jpaxos")
-    return ratios_by("replicas", measured(points, suite, "spaxos"), jpaxos)
-
-
-def judged_hosts(points: Points, suite: str) -> int:
-    """Return the host count at which the main claim is judged: the largest that it covers.
-
-    It does not depend on the results. The highest of several noisy ratios would be too high.
-    """
-    return max(hosts for hosts in ratios_by_hosts(points, suite) if hosts <= CLAIMED_TO_GROW_UP_TO)
-
-
-def exceeds_claim(speedup: Estimate) -> bool:
-    """Return whether a speedup's whole interval, as it is printed, is above the claimed one."""
-    return not speedup.may_be_lower and round(speedup.low, 1) > CLAIMED_RATIO
-
-
-def judge_ratio(points: Points, suite: str) -> Finding:
-    """Judge whether S-Paxos reaches up to 5 times the peak of JPaxos."""
-    ratios = ratios_by_hosts(points, suite)
-    hosts = judged_hosts(points, suite)
-    evidence = Evidence(
-        x_title=_HOSTS,
-        y_title=_RATIO,
-        series=(series_of("S-Paxos", "spaxos", ratios),),
-        mark=Mark(f"claimed: {CLAIMED_RATIO} times", "y", CLAIMED_RATIO),
-    )
-    compared = measured(points, suite, "spaxos"), measured(points, suite, "jpaxos")
-    ours = spelled_out_times(ratios[hosts])
-    reason = f"The ratio of peak throughputs on {hosts} hosts."
-    if exceeds_claim(ratios[hosts]):
-        ours += ", which exceeds the claim"
-        reason += " A ratio above the claimed one counts as reproduced, but does not match it."
-    return Finding(
-        ours=ours,
-        verdict=grade_minimum(ratios[hosts], reproduced_from=4.75, trend_from=2),
-        reason=reason,
-        evidence=evidence,
-        caveat=why_bounded("replicas", *compared),
-    )
 
 
 def judge_growth(points: Points, suite: str) -> Finding:
@@ -158,10 +112,9 @@ def judge_spaxos_peak(points: Points, suite: str) -> Finding:
         mark=Mark("claimed: 500,000", "y", 500e3),
     )
     return Finding(
-        ours=spelled_out_rate(peak),
+        ours=f"{spelled_out_rate(peak)} on {fastest(claimed_points)['replicas']} hosts",
         verdict=grade_minimum(peak, reproduced_from=450e3, trend_from=200e3),
-        reason=f"The highest peak on up to {claimed_points['replicas'].max()} hosts, reached on "
-        f"{fastest(claimed_points)['replicas']}.",
+        reason=f"The highest peak on up to {claimed_points['replicas'].max()} hosts.",
         evidence=evidence,
         caveat=why_bounded("replicas", claimed_points),
     )
@@ -408,7 +361,7 @@ def judge_jpaxos_peak(points: Points, suite: str) -> Finding:
         kind="bars",
     )
     return Finding(
-        ours=spelled_out_rate(peak),
+        ours=f"{spelled_out_rate(peak)} on {min(peaks)} hosts",
         verdict=if_exact(peak, verdict),
         reason=f"Peak throughput on {min(peaks)} hosts.",
         evidence=evidence,
@@ -434,7 +387,8 @@ def judge_followers(points: Points, suite: str) -> Finding:
         for value in possible_values(percent)
     )
     return Finding(
-        ours=f"{spelled_out(percent, '{:.0f}%'.format)} of the leader's CPU",
+        ours=f"{spelled_out(percent, '{:.0f}%'.format)} of the leader's CPU on "
+        f"{busiest['replicas']} hosts",
         verdict=verdict,
         reason=f"CPU time at the highest throughput, with {busiest['clients']:,} clients. The "
         f"leader uses {cell(busiest, 'cpu_cores_leader_host'):.2g} cores.",

@@ -1,8 +1,8 @@
 """Reads peaks and their ratios from the points of suites.
 
 A throughput that is not a peak is a lower or an upper bound (`Bottleneck.bound`), and stays a bound
-in every ratio. The points, the ratios and their intervals come from the functions that fill the
-comparison table.
+in every ratio. So is the throughput of disturbed runs. The points, the ratios and their intervals
+come from the functions that fill the comparison table.
 """
 
 from collections.abc import Mapping
@@ -11,12 +11,17 @@ from typing import Any
 import pandas as pd
 
 from experiments.analysis.estimates.estimate import Estimate
+from experiments.analysis.estimates.noise import with_pooled_prior
 from experiments.analysis.estimates.points import aggregate_repeats
-from experiments.analysis.estimates.speedups import best_of, peak_cell, speedup
+from experiments.analysis.estimates.ratio import times_of
+from experiments.analysis.estimates.speedups import best_of, peak_cell
+from experiments.metrics.disturbance import are_disturbed
 from experiments.schema.bottleneck import Bottleneck
 from experiments.schema.bottleneck_names import describe_bottleneck
-from experiments.schema.points import POINT
+from experiments.schema.measures import THROUGHPUT
+from experiments.schema.points import POINT, varying
 from experiments.schema.rows import Point, cell, points_in
+from experiments.schema.validity import is_valid
 from experiments.storage import presentations
 
 Points = Mapping[str, pd.DataFrame]
@@ -24,6 +29,9 @@ Points = Mapping[str, pd.DataFrame]
 
 COMPARED = {"jpaxos": "JPaxos", "spaxos": "S-Paxos"}
 """The two protocols that the paper compares, each with its label."""
+
+DISTURBED = "disturbed_share"
+"""The column with the share of a point's valid runs that other programs have disturbed."""
 
 
 class NotMeasuredError(Exception):
@@ -33,7 +41,17 @@ class NotMeasuredError(Exception):
 def points_of(runs: pd.DataFrame) -> pd.DataFrame:
     """Return a row for each point of some runs. A point without a valid run has nan."""
     all_points = runs[list(POINT)].drop_duplicates()
-    return all_points.merge(aggregate_repeats(runs), how="left", on=list(POINT))
+    valid = runs[is_valid(runs)]
+    by_point = valid.assign(**{DISTURBED: are_disturbed(valid)}).groupby(
+        varying(valid, POINT), sort=False, dropna=False
+    )
+    points = aggregate_repeats(runs).assign(**{DISTURBED: by_point[DISTURBED].mean().to_numpy()})
+    return all_points.merge(points, how="left", on=list(POINT))
+
+
+def has_disturbed_runs(rows: pd.DataFrame) -> bool:
+    """Return whether other programs have disturbed any run of some points."""
+    return DISTURBED in rows and bool((rows[DISTURBED] > 0).any())
 
 
 def select(table: pd.DataFrame, settings: Mapping[str, object]) -> pd.DataFrame:
@@ -50,7 +68,7 @@ def measured(points: Points, suite: str, protocol: str, **settings: object) -> p
     """
     rows = pd.DataFrame()
     if suite in points:
-        rows = select(points[suite], {"protocol": protocol, **settings})
+        rows = select(with_pooled_prior(select(points[suite], {"protocol": protocol})), settings)
     if rows.empty or not (rows["throughput_rps"] > 0).all():
         which = "".join(f", {key} = {value}" for key, value in settings.items())
         raise NotMeasuredError(f"Runs of {protocol}{which} in {suite} failed or are missing.")
@@ -65,12 +83,25 @@ def fastest(rows: pd.DataFrame) -> Point:
 
 def peak_of(rows: pd.DataFrame) -> Estimate:
     """Return the highest throughput of some points, as a bound unless it is a peak."""
-    return peak_cell(fastest(rows)).estimate
+    return peak_estimate(fastest(rows))
 
 
-def ratio_of_peaks(rows: pd.DataFrame, baseline: pd.DataFrame) -> Estimate:
-    """Return the highest throughput of some points, relative to a baseline's."""
-    return speedup(fastest(rows), fastest(baseline)).times
+def peak_estimate(point: Point) -> Estimate:
+    """Return a point's throughput, as a bound unless it is an undisturbed peak."""
+    estimate = peak_cell(point).estimate
+    if _is_disturbed(point):
+        return estimate._replace(bound="unknown" if estimate.may_be_lower else "at least")
+    return estimate
+
+
+def ratio_of_peaks(rows: pd.DataFrame, baseline: pd.DataFrame, choices: int = 1) -> Estimate:
+    """Return the highest throughput of some points, relative to a baseline's.
+
+    The interval allows for picking this ratio as the best of several `choices`.
+    """
+    point, base = fastest(rows), fastest(baseline)
+    bound = peak_estimate(point).over(peak_estimate(base)).bound
+    return times_of(point, base, THROUGHPUT, choices)._replace(bound=bound)
 
 
 def peaks_by(key: str, rows: pd.DataFrame) -> dict[Any, Estimate]:
@@ -112,6 +143,11 @@ def why_bounded(key: str, *tables: pd.DataFrame) -> str:
         for value, rows in table.groupby(key):
             best = fastest(rows)
             name = presentations.find_presentation(best["protocol"]).label
+            if _is_disturbed(best):
+                return (
+                    f"With {key} = {value}, other programs disturbed the runs of {name}, so its "
+                    "peak may be higher."
+                )
             bound = Bottleneck.of(best).bound
             if bound == "at most":
                 return (
@@ -125,3 +161,8 @@ def why_bounded(key: str, *tables: pd.DataFrame) -> str:
                     "is only a lower bound on its peak."
                 )
     return ""
+
+
+def _is_disturbed(point: Point) -> bool:
+    """Return whether so many runs were disturbed that the median may be one of them."""
+    return DISTURBED in point and cell(point, DISTURBED) >= 1 / 2

@@ -46,3 +46,5 @@ class Evidence(Struct, frozen=True, kw_only=True):
     kind: Literal["lines", "bars"] = "lines"
     is_x_log: bool = False
     is_y_log: bool = False
+    judged_x: float | None = None
+    """The x that decides the verdict, if it was chosen by the results."""

@@ -2,7 +2,7 @@
 
 import re
 
-from experiments.reproduction.paper_rules import ratios_by_hosts
+from experiments.reproduction.main_claim import ratios_by_hosts
 from experiments.reproduction.real_hosts.peak_table import peak_rows
 from experiments.reproduction.real_hosts.stored import built_in_measurement
 from experiments.schema.phases import PHASES

@@ -14,6 +14,7 @@ from urllib.parse import parse_qs
 import dash_mantine_components as dmc
 from dash import ALL, MATCH, ClientsideFunction, Dash, Input, Output, State, dcc, html
 
+from dashboards.app import activity
 from dashboards.app.command_controls import preliminary
 from dashboards.app.components import (
     empty_state,
@@ -34,7 +35,7 @@ from dashboards.report.html import render_macro
 from dashboards.reproduction import reproduction_report
 from dashboards.reproduction.claim_evidence import HEIGHT_PIXELS, draw_evidence
 from dashboards.reproduction.claim_figures import draw_cost
-from dashboards.reproduction.claim_table import ClaimTable, Side
+from dashboards.reproduction.claim_table import ClaimTable, Side, Tag
 from dashboards.reproduction.reproduction_report import Opening, missing_results_command
 from experiments.reproduction.claims import find_claim
 from experiments.reproduction.groups import is_testable
@@ -105,21 +106,23 @@ def _page(results: ResultIndex, name: str, folder_choice: Any) -> Iterator[Any]:
     opening = _opening(results, name, available)
     yield _header(opening, [folder_choice, report_link(name, "button")])
     command = missing_results_command(folder)
-    if opening.outdated:
+    running = activity.running_commands(results)
+    is_running = any(activity.is_within(name, each.folder) for each in running)
+    if opening.outdated and not is_running:
         yield empty_state("These verdicts are out of date", opening.outdated, command)
     if figures := list(_main_figures(folder, opening)):
         columns = {"--columns": len(figures)}
-        if opening.headline.loads:
-            figures.append(html.P(opening.headline.loads, className="loads"))
+        if opening.caption:
+            figures.append(html.P(opening.caption, className="loads"))
         yield html.Div(figures, className="card main-figures", style=columns)
     if not opening.tables:
-        yield note("No verdicts yet.")
+        yield note("No verdicts yet. Each needs all runs of its suite.")
     for table in opening.tables[:1]:
         yield html.Div(_table(name, table), className="card")
     if sections := list(_folded_sections(name, opening)):
         yield html.Div(sections, className="card folded")
     available_ids = {figure.figure_id for figure in available}
-    if not available_ids.issuperset(reproduction_report.expected_figures(folder)):
+    if not (is_running or available_ids.issuperset(reproduction_report.expected_figures(folder))):
         title = "Some figures have no results yet"
         yield empty_state(title, "Run the missing suites:", command)
 
@@ -156,18 +159,19 @@ def _header(opening: Opening, controls: Sequence[Any]) -> Any:
     return dmc.Stack([title, TemplateComponents().convert(finding)], gap=6)
 
 
-def _tags(coloured_texts: Sequence[tuple[str, str]]) -> list[Any]:
-    return [html.Span(text, className=f"verdict {colour}") for text, colour in coloured_texts]
+def _tags(counts: Sequence[Tag]) -> list[Any]:
+    return [html.Span(tag.text, className=f"verdict {tag.colour}") for tag in counts]
 
 
 def _main_figures(folder: Path, opening: Opening) -> Iterator[Any]:
-    for index, (title, drawn, source) in enumerate(opening.figures):
+    for index, (title, drawn, source, options) in enumerate(opening.figures):
         if isinstance(drawn, Failure):
             yield error_alert(drawn.heading, drawn.reason)
             continue
         code = ""
         if source:
-            code = figure_code({folder / suite: "" for suite in source.suites}, source.plot)
+            folders = {folder / suite: "" for suite in source.suites}
+            code = figure_code(folders, source.plot, (), **options)
         yield html.Div([html.H2(title), graph(f"main-{index + 1}", drawn, code)])
 
 

@@ -20,7 +20,7 @@ from dashboards.app.pages import results as results_page
 from dashboards.app.result_index import ResultIndex
 from dashboards.reproduction.reproduction_report import evaluation_of
 from experiments.storage.reproduction_files import OPTIONS_FILE
-from experiments.suite.evaluations import DEFAULT, EVALUATIONS
+from experiments.suite.evaluations import DEFAULT, EVALUATIONS, ON_REAL_HOSTS
 
 
 def results_layout(results: ResultIndex, query: str) -> Any:
@@ -54,10 +54,11 @@ def paper_layout(results: ResultIndex, query: str) -> Any:
 
 
 def _offers(results: ResultIndex, running: Sequence[RunningCommand]) -> Any:
-    """Return a card for each kind of reproduction that has no verdicts yet."""
+    """Return a card for each kind of reproduction that has no verdicts yet, and is not running."""
     evaluations = {evaluation_of(results.root / name) for name in results.reproductions()}
+    are_running = {evaluation_of(results.root / command.folder) for command in running}
     cards = []
-    if not paper.measurements(results):
+    if not (paper.measurements(results) or EVALUATIONS[ON_REAL_HOSTS] in are_running):
         cards.append(start.measurement_card(results, running))
     if EVALUATIONS[DEFAULT] not in evaluations:
         cards.append(start.model_card(results, running))

@@ -22,7 +22,7 @@ from actors.protocols.clients.latency_histogram import BUCKET_WIDTH
 from actors.protocols.traits import Trait
 from experiments.analysis.estimates.precision import outside
 from experiments.metrics.p99_interval import BLOCKS, INTERVAL_COLUMNS
-from experiments.metrics.student_t import student_t_975
+from experiments.metrics.student_t import simultaneous_t, student_t_975
 from experiments.schema.measures import MEAN_LATENCY, THROUGHPUT
 from experiments.schema.rows import RunOrPoint, cell
 from experiments.schema.variants import Variant
@@ -103,8 +103,7 @@ class Noise(NamedTuple):
         high = columns.get(f"{measure}_high", median)
         if columns.get("precision", 0) > 0:
             return cls(reach_share=high / median - 1 if median else 0.0)
-        deviation = _log_distance(low, high) / _expected_width(repeats)
-        variance = (prior_variance + (repeats - 1) * deviation**2) / repeats
+        variance = (prior_variance + _sum_of_squares(low, high, repeats)) / repeats
         return cls(variance * _variance_of_median(repeats), repeats)
 
 
@@ -114,12 +113,38 @@ def with_reach(value: float, standard_error: float) -> tuple[float, float, float
     return value, value / factor, value * factor
 
 
-def ends_of_ratio(times: float, dividend: Noise, divisor: Noise) -> tuple[float, float]:
-    """Return the 95% confidence interval of a ratio of two medians, given the noise of each."""
-    margin = _welch_margin(dividend, divisor)
+def ends_of_ratio(
+    times: float, dividend: Noise, divisor: Noise, choices: int = 1
+) -> tuple[float, float]:
+    """Return the 95% confidence interval of a ratio of two medians, given the noise of each.
+
+    If one of several `choices` is picked by its result, the interval widens so that all of them
+    hold at once. Intervals from `precision` need no widening, because their worst cases are added.
+    """
+    margin = _welch_margin(dividend, divisor, choices=choices)
     least = math.exp(-margin) * max(0.0, 1 - dividend.reach_share) / (1 + divisor.reach_share)
     inverse = math.exp(-margin) * max(0.0, 1 - divisor.reach_share) / (1 + dividend.reach_share)
     return times * least, times / inverse if inverse else math.inf
+
+
+def with_pooled_prior(points: pd.DataFrame) -> pd.DataFrame:
+    """Return points that were measured alike, with a throughput prior from the other points.
+
+    The assumed noise counts as one repeat among theirs. So two repeats give a narrow interval if
+    those of the other points agree too, and a wide one if they agree only by chance.
+    """
+    prior_column = _PRIOR_COLUMNS[THROUGHPUT]
+    low, high = f"{THROUGHPUT}_low", f"{THROUGHPUT}_high"
+    known = points.reindex(columns=[low, high, "repeats", "precision", prior_column])
+    known = known.fillna({prior_column: PRIOR_SHARE, "precision": 0})
+    has_spread = (known["repeats"] > 1) & (known["precision"] == 0) & (known[low] > 0)
+    pool = known[has_spread & (known[prior_column] == PRIOR_SHARE)]
+    if len(pool) < 2:
+        return points
+    squares = np.array(list(map(_sum_of_squares, pool[low], pool[high], pool["repeats"])))
+    freedom = pool["repeats"] - 1
+    variances = (PRIOR_SHARE**2 + squares.sum() - squares) / (1 + freedom.sum() - freedom)
+    return points.assign(**{prior_column: (variances**0.5).combine_first(known[prior_column])})
 
 
 def priors(runs: pd.DataFrame) -> dict[str, "pd.Series[float]"]:
@@ -204,6 +229,11 @@ def _was_random(values: tuple[Any, ...], revision: int, has_new_leader: bool) ->
     return is_random(config, leader_changes=has_new_leader)
 
 
+def _sum_of_squares(low: float, high: float, repeats: int) -> float:
+    """Return the squared deviations of the repeats' logarithms, estimated from their interval."""
+    return (repeats - 1) * (_log_distance(low, high) / _expected_width(repeats)) ** 2
+
+
 def _log_distance(low: float, high: float) -> float:
     if low == high:
         return 0.0
@@ -227,7 +257,7 @@ def _variance_of_median(repeats: int) -> float:
     return math.pi / (2 * repeats + 1)
 
 
-def _welch_margin(*sides: Noise) -> float:
+def _welch_margin(*sides: Noise, choices: int) -> float:
     """Return the half-width of the 95% interval of a log ratio.
 
     The degrees of freedom are Welch's, so a quiet side with many repeats lends none to a noisy one.
@@ -239,4 +269,4 @@ def _welch_margin(*sides: Noise) -> float:
     freedom = 1 / sum(
         (side.variance / variance) ** 2 / max(side.repeats, _FREEDOM_MIN) for side in sides
     )
-    return float(student_t_975(freedom)) * math.sqrt(variance)
+    return simultaneous_t(freedom, choices) * math.sqrt(variance)

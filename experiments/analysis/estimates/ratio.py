@@ -128,10 +128,11 @@ def compare(point: RunOrPoint, base: RunOrPoint, measure: str) -> Ratio:
     return Ratio.of(Cell.of(as_point(point), measure), Cell.of(as_point(base), measure))
 
 
-def times_of(point: RunOrPoint, base: RunOrPoint, measure: str) -> Estimate:
+def times_of(point: RunOrPoint, base: RunOrPoint, measure: str, choices: int = 1) -> Estimate:
     """Divide two medians, and return the quotient with its 95% confidence interval.
 
     It is nan if a point ran far from its offered rate, or if only one of them had a soft quota.
+    See `ends_of_ratio` for `choices`.
     """
     if is_off_rate(point, measure) or is_off_rate(base, measure) or mixes_quotas(point, base):
         return Estimate.single(math.nan)
@@ -139,7 +140,7 @@ def times_of(point: RunOrPoint, base: RunOrPoint, measure: str) -> Estimate:
     times = quotient(float(cell(point, measure)), float(cell(base, measure)))
     if times == 0:  # Zero has no logarithm, and differs from any other number.
         return Estimate.single(0.0)
-    low, high = ends_of_ratio(times, Noise.of(point, measure), Noise.of(base, measure))
+    low, high = ends_of_ratio(times, Noise.of(point, measure), Noise.of(base, measure), choices)
     if any(Estimate.of(each, measure).is_interpolated for each in (point, base)):
         # Interpolation errors are bounds, not variances from a few repeats, as Welch assumes.
         widest = _with_reach(point, measure).over(_with_reach(base, measure))

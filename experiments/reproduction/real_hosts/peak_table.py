@@ -1,19 +1,21 @@
 """The peaks of a reproduction as a table of texts, for the terminal and the report."""
 
+from collections.abc import Mapping
 from typing import NamedTuple
 
 import pandas as pd
 
 from actors.notation.formatting import format_significant, joined
 from experiments.analysis import Estimate
+from experiments.reproduction.main_claim import ratios_by_hosts
 from experiments.reproduction.readings import (
     COMPARED,
     Points,
     cpu_times_us,
     fastest,
+    measured,
     peak_of,
     ratio_of_peaks,
-    select,
 )
 from experiments.schema.bottleneck import Bottleneck
 from experiments.schema.bottleneck_names import short_name
@@ -53,7 +55,10 @@ HEADINGS = PeakRow(
 NUMERIC_HEADINGS = tuple(text for text in HEADINGS if text not in ("protocol", "bottleneck"))
 
 SATURATING = "These loads were chosen to saturate the hosts, so the latencies include queueing."
-LEGEND = f"Each number is the median over repeats, with any interval in parentheses. {SATURATING}"
+LEGEND = (
+    "Each number is the median over repeats. In parentheses, a throughput has the spread of its "
+    f"repeats, and a speedup its 95% confidence interval. {SATURATING}"
+)
 
 SUITES = (REPLICAS, LINKS, "srds12_replicas")
 """The suites that have peaks by host count: with small requests, with large ones, and modelled."""
@@ -61,26 +66,43 @@ SUITES = (REPLICAS, LINKS, "srds12_replicas")
 
 def peak_rows(points: Points, *, has_rate_intervals: bool = True) -> list[PeakRow]:
     """Return a row for each peak of the `SUITES` that has a valid run."""
-    tables = [points[suite] for suite in SUITES if suite in points]
     rows = []
-    for valid in (table[table["throughput_rps"] > 0] for table in tables):
-        for (hosts, _), of_point in valid.groupby(["replicas", "protocol"]):
-            baseline = select(valid, {"replicas": hosts, "protocol": "jpaxos"})
-            rows.append(_row(of_point, baseline, has_rate_interval=has_rate_intervals))
+    for suite in (suite for suite in SUITES if suite in points):
+        speedups = _speedups(points, suite)
+        valid = points[suite][points[suite]["throughput_rps"] > 0]
+        for _, of_point in valid.groupby(["replicas", "protocol"]):
+            rows.append(_row(of_point, speedups, has_rate_interval=has_rate_intervals))
     return rows
 
 
-def _row(of_point: pd.DataFrame, baseline: pd.DataFrame, *, has_rate_interval: bool) -> PeakRow:
+def _speedups(points: Points, suite: str) -> dict[int, Estimate]:
+    """Return the speedups by host count, with the intervals that their claim states."""
+    ratios = ratios_by_hosts(points, suite)
+    if suite != LINKS:
+        return ratios
+    # The link-bound claim is judged on the most hosts, so nothing is chosen.
+    return {
+        hosts: ratio_of_peaks(
+            measured(points, suite, "spaxos", replicas=hosts),
+            measured(points, suite, "jpaxos", replicas=hosts),
+        )
+        for hosts in ratios
+    }
+
+
+def _row(
+    of_point: pd.DataFrame, speedups: Mapping[int, Estimate], *, has_rate_interval: bool
+) -> PeakRow:
     point = fastest(of_point)
     peak = peak_of(of_point)
-    has_speedup = point["protocol"] != "jpaxos" and not baseline.empty
+    speedup = None if point["protocol"] == "jpaxos" else speedups.get(point["replicas"])
     leader_us, follower_us = cpu_times_us(point)
     return PeakRow(
         request_bytes=f"{point['request_bytes']:,}",
         hosts=str(point["replicas"]),
         protocol=COMPARED[point["protocol"]],
         throughput=estimate_text(peak) if has_rate_interval else number_text(peak),
-        speedup=_speedup_text(ratio_of_peaks(of_point, baseline)) if has_speedup else "",
+        speedup=_speedup_text(speedup) if speedup else "",
         clients=f"{point['clients']:,}",
         median_latency=number_text(Estimate.of(point, "latency_ms_p50")),
         p99_latency=number_text(Estimate.of(point, "latency_ms_p99")),

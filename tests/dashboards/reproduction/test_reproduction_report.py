@@ -16,7 +16,7 @@ from dashboards.reproduction.claim_table import built_in_side
 from experiments.extras.checking import message_counts
 from experiments.reproduction import of_paper
 from experiments.reproduction.groups import PAPER
-from experiments.reproduction.paper_rules import ratios_by_hosts
+from experiments.reproduction.main_claim import ratios_by_hosts
 from experiments.reproduction.real_hosts.stored import built_in_measurement
 from experiments.storage.reproduction_files import Verdict, write_scores
 from experiments.storage.table_files import ResultsError
@@ -88,7 +88,7 @@ def test_the_main_figure_and_one_table_come_first_and_the_rest_is_folded(page: s
     main, other = (FIGURES[each].title for each in SHARED_FIGURES)
     assert re.findall(r"<h3>(.*?)</h3>", page) == [main, other, *PROVENANCE]
     first_screen = page[page.index("<main>") : page.index('id="scorecard"')]
-    assert first_screen.count("plotly-graph-div") == 1
+    assert first_screen.count("plotly-graph-div") == 2, "the client curve and its latency"
     assert main in first_screen
     assert "<details open" not in page
 
@@ -98,7 +98,7 @@ def test_testable_claims_come_first_and_only_they_are_scored(folder: Path) -> No
     scores = [{**SCORES[0], "id": verdict, "verdict": verdict} for verdict in verdicts]
     (folder / "scorecard.json").write_text(json.dumps(scores))
     (table,) = reproduction_report.opening(folder, []).tables
-    numbers = [re.findall(r"\d+", text) for text, _ in table.counts]
+    numbers = [re.findall(r"\d+", tag.text) for tag in table.counts]
     assert sum(int(each[0]) for each in numbers) == len(table.rows) == len(verdicts)
     assert int(numbers[0][1]) == len(verdicts) - 1
     assert "not testable" in table.counts[1][0]
@@ -121,7 +121,9 @@ def test_a_measurement_without_links_opens_with_the_load_curve_and_the_speedup(
 ) -> None:
     folder = write_measurement(tmp_path)
     opening = reproduction_report.opening(folder, reproduction_report.available_figures(folder))
-    curve, speedup = opening.figures
+    curve, latency, speedup = opening.figures
+    assert latency.source.suites == curve.source.suites
+    assert "atency" in latency.drawn.layout.yaxis.title.text
     assert curve.source == FIGURES["real_throughput"]
     assert list(speedup.drawn.data[0].x) == list(HOSTS)
 
@@ -132,7 +134,9 @@ def test_the_model_opens_with_the_load_curve_and_the_speedup(folder: Path) -> No
     write_suite(folder, "srds12_replicas", runs_of(replicas=(3, 11), clients=(100,), repeats=1))
     write_suite(folder, "srds12_clients", runs_of(clients=(1, 100), repeats=1))
     opening = reproduction_report.opening(folder, reproduction_report.available_figures(folder))
-    curve, speedup = opening.figures
+    curve, latency, speedup = opening.figures
+    assert latency.source.suites == curve.source.suites
+    assert "atency" in latency.drawn.layout.yaxis.title.text
     assert curve.source == FIGURES["throughput_by_clients"]
     assert speedup.drawn.data[0].y[-1] == pytest.approx(5.4)
 
@@ -160,7 +164,7 @@ def test_a_warning_about_most_claims_is_one_tag(folder: Path, disturbed: str, ma
     opening = reproduction_report.opening(folder, [FIGURES["real_peaks"], FIGURES["real_links"]])
     rows = opening.tables[0].rows
     assert {row.score["id"] for row in rows if "77%" in " ".join(row.reasons)} == marked
-    assert [text for text, _ in opening.tags].count("busy machine") == (0 if marked else 1)
+    assert [tag.text for tag in opening.tags].count("busy machine") == (0 if marked else 1)
 
 
 @pytest.mark.long

@@ -3,6 +3,7 @@
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 from experiments.analysis.estimates.estimate import Estimate
 from experiments.reproduction.claims import Points
@@ -17,6 +18,7 @@ from tests.experiments.reproduction.made_up_points import (
     with_too_few_clients,
 )
 from tests.experiments.reproduction.real_hosts.made_up import with_interval
+from tests.support.mentions import numbers
 from tests.support.results.folders import SCORES
 from tests.support.results.measurement import HOSTS, PEAK_CLIENTS, peak_runs, write_measurement
 
@@ -63,13 +65,28 @@ def test_a_bound_states_the_safe_end_of_its_interval(
     assert stated in of_model(tmp_path, points).finding
 
 
+def test_a_scorecard_of_release_1_2_keeps_the_host_count_that_it_has_judged(tmp_path: Path) -> None:
+    row = score("spaxos-ratio", by_replicas(spaxos=[170e3, 420e3, 280e3]))
+    assert "6.0" in read_headline(tmp_path, [row]).finding
+    row["evidence"] = replace(row["evidence"], judged_x=None)
+    assert "4.0" in read_headline(tmp_path, [row]).finding
+
+
+@pytest.mark.system
+def test_a_first_pair_of_peaks_gives_a_speedup_without_a_verdict(tmp_path: Path) -> None:
+    runs = peak_runs().query("repeat == 0 and (replicas == 7 or protocol == 'jpaxos')")
+    jpaxos_rps, spaxos_rps = runs.query("replicas == 7")["throughput_rps"]
+    finding = read_headline(write_measurement(tmp_path, runs), []).finding
+    assert numbers(finding) == [*numbers(f"{spaxos_rps / jpaxos_rps:.1f}"), 7]
+
+
 def test_two_bounds_give_no_speedup(tmp_path: Path) -> None:
     points = with_too_few_clients(with_too_few_clients(by_replicas(), "jpaxos"), "spaxos")
     assert "5.4" not in of_model(tmp_path, points).finding
 
 
 def test_failed_runs_and_missing_suites_are_told_apart_and_give_no_speedup(tmp_path: Path) -> None:
-    failed = of_model(tmp_path, by_replicas(spaxos=[170e3, 300e3, 0]))
+    failed = of_model(tmp_path, by_replicas(spaxos=[0, 0, 0]))
     missing = read_headline(tmp_path, [])
     assert len({failed.finding, missing.finding, ""}) == 3
     for headline in (failed, missing):
@@ -89,7 +106,11 @@ def test_the_evaluation_of_other_papers_has_no_headline(tmp_path: Path) -> None:
 def test_only_the_model_names_an_assumption_with_its_effect() -> None:
     shares = [(0.4, Estimate.single(2.2)), (0.0, Estimate.single(9.9))]
     modelled = MainResult(
-        "reproduced", is_modelled=True, speedups={11: Estimate.single(5.4)}, other_shares=shares
+        "reproduced",
+        is_modelled=True,
+        speedups={11: Estimate.single(5.4)},
+        hosts=11,
+        other_shares=shares,
     )
     second_hand, assumption = headline_of(modelled).premises
     assert all(fact in assumption for fact in ("10%", "2.2", "40%", "9.9", " 0%"))
@@ -99,12 +120,13 @@ def test_only_the_model_names_an_assumption_with_its_effect() -> None:
 @pytest.mark.system
 def test_both_peaks_have_their_clients_and_latency_beside_the_ratio(tmp_path: Path) -> None:
     runs = peak_runs()
+    runs.loc[runs["protocol"] == "spaxos", "throughput_rps"] *= runs["replicas"]
     runs["latency_ms_p50"] = 10.0 * runs["replicas"] + 100 * (runs["protocol"] == "spaxos")
     folder = write_measurement(tmp_path, runs)
     ratio, *_ = scores = read_scores(folder)
     loads = read_headline(folder, scores).loads
     in_order = [
-        *(f"{max(HOSTS)} hosts", ratio["ours"].partition(",")[0]),
+        *(f"{max(HOSTS)} hosts", ratio["ours"].partition(" on ")[0]),
         *("S-Paxos", f"{PEAK_CLIENTS['spaxos']:,} clients", "170 ms"),
         *("JPaxos", f"{PEAK_CLIENTS['jpaxos']:,} clients", "70.0 ms"),
     ]

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from experiments.reproduction.paper_rules import ratios_by_hosts
+from experiments.reproduction.main_claim import ratios_by_hosts
 from experiments.reproduction.real_hosts import suites
 from experiments.reproduction.real_hosts.stored import runs_by_suite, summarise
 from experiments.storage.reproduction_files import read_scores

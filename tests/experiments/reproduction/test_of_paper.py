@@ -35,7 +35,7 @@ def test_a_claim_is_not_measured_if_one_of_its_points_has_no_valid_run() -> None
     [
         ([200e3, 400e3, 500e3], "reproduced", "reproduced", "reproduced"),
         ([170e3, 260e3, 300e3], "trend", "trend", "reproduced"),
-        ([170e3, 400e3, 300e3], "trend", "trend", "trend"),
+        ([170e3, 400e3, 300e3], "trend", "reproduced", "trend"),
         ([60e3, 61e3, 60e3], "not reproduced", "not reproduced", "not reproduced"),
     ],
 )
@@ -50,11 +50,11 @@ def test_s_paxos_is_judged_by_its_peak_its_ratio_and_its_growth(
 @pytest.mark.parametrize(
     ("limited", "most_rps", "ours", "verdict"),
     [
-        ("spaxos", 378e3, "at least 5.4 times, which exceeds the claim", "reproduced"),
-        ("spaxos", 301e3, "at least 4.3 times", "undecided"),
-        ("spaxos", 77e3, "at least 1.1 times", "undecided"),
-        ("jpaxos", 378e3, "at most 5.4 times", "undecided"),
-        ("jpaxos", 77e3, "at most 1.1 times", "not reproduced"),
+        ("spaxos", 378e3, "at least 5.4 times on 11 hosts, which exceeds the claim", "reproduced"),
+        ("spaxos", 301e3, "at least 4.3 times on 11 hosts", "undecided"),
+        ("spaxos", 77e3, "at least 1.1 times on 11 hosts", "undecided"),
+        ("jpaxos", 378e3, "at most 5.4 times on 11 hosts", "undecided"),
+        ("jpaxos", 77e3, "at most 1.1 times on 11 hosts", "not reproduced"),
     ],
 )
 def test_a_client_bound_run_gives_only_a_bound(
@@ -91,7 +91,7 @@ def test_the_verdicts_on_s_paxos_come_with_their_range_over_the_assumed_share() 
 def test_the_peak_is_judged_on_as_many_hosts_as_the_ratio() -> None:
     rows = table("replicas", (3, 11, 15), jpaxos=[70e3] * 3, spaxos=[170e3, 368e3, 460e3])
     found = score("spaxos-peak", {"srds12_replicas": rows})
-    assert (found["ours"], found["verdict"]) == ("368,000 requests/s", "trend")
+    assert (found["ours"], found["verdict"]) == ("368,000 requests/s on 11 hosts", "trend")
 
 
 def test_the_assumed_share_matches_the_profile() -> None:
@@ -110,7 +110,7 @@ def test_the_fitted_peak_is_no_evidence_but_must_match(peak: float, verdict: str
 
 def test_the_light_load_of_followers_is_assumed_and_not_reproduced() -> None:
     found = score("jpaxos-followers", saturating(1000))
-    assert (found["ours"], found["verdict"]) == ("10% of the leader's CPU", "assumed")
+    assert (found["ours"], found["verdict"]) == ("10% of the leader's CPU on 3 hosts", "assumed")
 
 
 @pytest.mark.parametrize(

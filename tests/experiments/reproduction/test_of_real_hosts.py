@@ -88,29 +88,6 @@ def test_a_claim_without_a_verdict_keeps_its_value_and_says_why() -> None:
     assert "0.08 cores" in row["reason"]
 
 
-@pytest.mark.parametrize(
-    ("ratio", "share", "verdict"),
-    [
-        (6, 0.05, "reproduced"),
-        (5, 0.05, "trend"),
-        (2.1, 0.05, "undecided"),
-        (1, 0.05, "not reproduced"),
-    ],
-)
-def test_a_verdict_holds_for_the_whole_interval(ratio: float, share: float, verdict: str) -> None:
-    rows = with_interval(table("replicas", (7,), jpaxos=[100], spaxos=[100 * ratio]), share)
-    row = score("real-spaxos-ratio", {REPLICAS: rows})
-    assert row["verdict"] == verdict
-    low, high = ratio * (1 - share) / (1 + share), ratio * (1 + share) / (1 - share)
-    assert row["ours"].startswith(f"{ratio:.1f} times ({low:.1f} to {high:.1f})")
-    assert row["evidence"].series[0].intervals == (pytest.approx((low, high)),)
-
-
-def test_the_ratio_is_judged_with_the_most_hosts_even_if_another_is_higher() -> None:
-    rows = table("replicas", (3, 5, 7), jpaxos=[100] * 3, spaxos=[200, 440, 230])
-    assert score("real-spaxos-ratio", {REPLICAS: rows})["ours"].startswith("2.3 ")
-
-
 def test_an_interval_around_a_claimed_range_does_not_refute_it() -> None:
     rows = with_interval(table("replicas", (3, 7), jpaxos=[100, 105]), 0.3)
     assert score("real-jpaxos-replicas", {REPLICAS: rows})["verdict"] == "undecided"

@@ -10,8 +10,6 @@ import pytest
 
 from experiments.errors import RunFailed
 from experiments.metrics.run_result import RunResult
-from experiments.reproduction.claims import in_groups
-from experiments.reproduction.groups import PAPER
 from experiments.runner.progress.suite_estimate import expected_total_s
 from experiments.runner.progress.time_estimate import expected_s
 from experiments.runner.search import peak_settings
@@ -52,12 +50,12 @@ def reproduced(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stage]:
 
 
 @pytest.mark.system
-def test_the_output_ends_with_the_score_of_the_paper_and_has_no_web_address(
+def test_the_output_ends_with_the_path_of_the_report_and_has_no_web_address(
     reproduced: Stage,
 ) -> None:
     output = reproduced.run(*QUICK_CLIENTS, "--backend", "ray").stdout
-    tally = PAPER.tally(in_groups(read_scores(reproduced.folder))[PAPER])
-    assert output.splitlines()[-1] == f"{tally} (on Ray, with modelled hosts)"
+    assert output.splitlines()[-1] == f"report: {reproduced.folder / 'report.html'}"
+    assert "on Ray, with modelled hosts" in output
     assert "https:" not in output
 
 

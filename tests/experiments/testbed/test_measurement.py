@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from experiments.reproduction import of_real_hosts
-from experiments.reproduction.paper_rules import ratios_by_hosts
+from experiments.reproduction.main_claim import ratios_by_hosts
 from experiments.reproduction.real_hosts import suites
 from experiments.reproduction.real_hosts.hardware import Setup
 from experiments.reproduction.real_hosts.stored import summarise

@@ -17,16 +17,16 @@ from dashboards.app.pages import paper, so_far
 from dashboards.app.result_index import ResultIndex
 from dashboards.reproduction import reproduction_report
 from dashboards.reproduction.claim_table import built_in_side
-from experiments.reproduction.claims import Points
-from experiments.reproduction.groups import MODEL, PAPER
-from experiments.storage.reproduction_files import write_scores
+from experiments.reproduction.claims import Points, in_groups
+from experiments.reproduction.groups import MEANINGS, MODEL, PAPER, REAL_HOSTS
+from experiments.storage.reproduction_files import read_scores, write_scores
 from tests.dashboards.app.browsing import Site, open_site
 from tests.experiments.reproduction.made_up_points import by_replicas, score
 from tests.experiments.reproduction.real_hosts.made_up import all_points, cluster
 from tests.support.page_content import drawn_by_code, graphs, texts
 from tests.support.pages.contrast import LOWEST_CONTRAST
 from tests.support.results.folders import SCORES, write_reproduction, write_suite
-from tests.support.results.measurement import write_measurement
+from tests.support.results.measurement import peak_runs, write_measurement
 from tests.support.results.result_set import failed, runs_of
 
 MEASURED = {"evaluation": "measured", "hardware": msgspec.to_builtins(cluster())}
@@ -118,6 +118,21 @@ def test_the_page_has_the_headline_of_the_report(tmp_path: Path) -> None:
         assert part in text
 
 
+def test_tags_verdicts_and_ranges_are_explained(browser: Browser, tmp_path: Path) -> None:
+    runs = peak_runs()
+    folder = write_measurement(tmp_path, runs.assign(background_cpu_share=0.77))
+    with open_site(browser, tmp_path) as site:
+        page = site.open("/paper")
+        tag = page.locator(".verdicts details", has_text="busy machine").last
+        expect(tag).not_to_contain_text("77%", use_inner_text=True)
+        tag.locator("summary").click()
+        expect(tag).to_contain_text("77%", use_inner_text=True)
+        legend = page.locator(".claims .footnote").first.inner_text()
+    assert "95% confidence interval" in legend
+    for row in in_groups(read_scores(folder))[REAL_HOSTS]:
+        assert MEANINGS[row["verdict"]] in legend
+
+
 def test_a_row_unfolds_to_its_reasons_and_its_figure(reproduced: Site) -> None:
     ratio = score("spaxos-ratio", by_replicas())
     write_scores(reproduced.results.root / "rep", [ratio])
@@ -149,8 +164,8 @@ def test_the_code_of_a_figure_draws_the_same_data(
 ) -> None:
     write_reproduction(tmp_path)
     shown = paper.layout(ResultIndex(tmp_path), "")
-    (drawn,), (again,) = (graphs(shown).values(), drawn_by_code(shown, monkeypatch).values())
-    assert drawn.data == again.data
+    drawn, again = graphs(shown).values(), drawn_by_code(shown, monkeypatch).values()
+    assert [figure.data for figure in drawn] == [figure.data for figure in again] != []
 
 
 @pytest.mark.system

@@ -6,6 +6,8 @@ import numpy as np
 import pandas as pd
 import pytest
 
+from experiments.analysis.estimates.estimate import Estimate
+from experiments.analysis.estimates.noise import with_pooled_prior
 from experiments.analysis.estimates.points import aggregate_repeats, medians
 from experiments.analysis.estimates.ratio import Verdict, compare, times_of
 from experiments.analysis.estimates.speedups import speedup
@@ -51,6 +53,21 @@ def test_a_ratio_interval_has_95_percent_coverage(few: int, many: int) -> None:
     pairs = zip(drawn(0, few), drawn(1, many), strict=True)
     ratios = [times_of(*pair, THROUGHPUT) for pair in pairs]
     assert np.mean([times.low <= 1 <= times.high for times in ratios]) >= 0.95
+
+
+@pytest.mark.system
+@pytest.mark.parametrize("noise", [0.02, 0.1, 0.2])
+def test_the_best_of_four_ratios_with_pooled_priors_has_95_percent_coverage(noise: float) -> None:
+    def pooled(side: int, first: int) -> list[Point]:
+        points = drawn(side, 2, noise=noise)[first : first + 4]
+        return points_in(with_pooled_prior(pd.DataFrame(points)))
+
+    def best_ratio(first: int) -> Estimate:
+        pairs = zip(pooled(0, first), pooled(1, first), strict=True)
+        return max(times_of(*pair, THROUGHPUT, choices=4) for pair in pairs)
+
+    best = map(best_ratio, range(0, 1200, 4))
+    assert np.mean([times.low <= 1 <= times.high for times in best]) >= 0.95
 
 
 @pytest.mark.parametrize(("few", "many"), REPEATS)
