@@ -38,7 +38,6 @@ from experiments.testbed.network import UNLIMITED, Limits
 from experiments.testbed.testbed import OWN_TEST_BED_VARIABLE, is_on_own_test_bed
 
 
-
 class MeasurementPlan(NamedTuple):
     """What a measurement will run, and where."""
 
