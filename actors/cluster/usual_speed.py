@@ -16,8 +16,8 @@ class UsualSpeed:
         self.probe_ms = math.nan
 
     def resume(self, stored_ms: Iterable[float]) -> None:
-        """Take over the speed of stored runs, if any had a quota."""
-        self.probe_ms = next((each for each in stored_ms if each > 0), self.probe_ms)
+        """Take over the speed of the stored runs with a quota, if there are any."""
+        self.probe_ms = next(iter(stored_ms), self.probe_ms)
 
     async def measure(
         self, nodes: Iterable[str], time_on: Callable[[str], Awaitable[float]]

@@ -25,11 +25,12 @@ def number_filter(column: str) -> dict[str, Any]:
 
 def connect(app: Dash) -> None:
     """Answer `/number?column=KEY&text=TEXT` with the number, or with the reason for none."""
+    app.server.add_url_rule("/number", view_func=_send_number)
 
-    @app.server.get("/number")
-    def send_number() -> dict[str, Any]:
-        column, text = (request.args.get(key, "") for key in ("column", "text"))
-        try:
-            return {"number": read_number(column, text)}
-        except InputError as error:
-            return {"refusal": str(error)}
+
+def _send_number() -> dict[str, Any]:
+    column, text = (request.args.get(key, "") for key in ("column", "text"))
+    try:
+        return {"number": read_number(column, text)}
+    except InputError as error:
+        return {"refusal": str(error)}

@@ -9,13 +9,13 @@ from functools import cache
 from pathlib import Path
 from typing import NamedTuple, get_args
 
-from actors.notation.formatting import joined
 from experiments.reproduction import of_real_hosts
 from experiments.reproduction.claims import in_groups
 from experiments.reproduction.groups import MEANINGS, PAPER, Group, remark_on
 from experiments.reproduction.real_hosts.place import place_of_hardware, place_of_reproduction
 from experiments.reproduction.real_hosts.stored import built_in_measurement, hardware_of
 from experiments.storage.reproduction_files import VERDICT_COLOURS, Score, Verdict, read_scores
+from experiments.text import joined
 
 _MARK = "\N{DAGGER}"
 

@@ -20,7 +20,6 @@ from typing import Any, NamedTuple
 import pandas as pd
 import plotly.graph_objects as go
 
-from actors.notation.formatting import joined
 from dashboards.figures.catalogue import CATALOGUE
 from dashboards.figures.drawing.layout import View
 from dashboards.figures.failures import Failure, attempt
@@ -50,7 +49,7 @@ from experiments.storage.reproduction_files import MESSAGES, Score, known_option
 from experiments.storage.table_files import read_table, to_pandas
 from experiments.suite import FIGURES
 from experiments.suite.evaluations import DEFAULT, EVALUATIONS, Evaluation, Figure
-from experiments.text import format_span
+from experiments.text import format_span, joined
 from experiments.text.tags import rule_name
 
 COUNTS = Path(MESSAGES) / "counts.parquet"

@@ -1,91 +1,39 @@
 """The loop that runs a plan on its backends, and stores each result as soon as it arrives.
 
-`drive` is that loop. `row_of` turns each result into a row of the table of runs: its settings, its
-metrics, and its bottleneck.
-
 A run that fails becomes a row with the reason, and the other runs continue. A run that other
 programs have disturbed is measured again at once, so that a search builds on the best attempt.
 """
 
-import logging
-import math
-import time
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager
-from datetime import UTC, datetime
 from functools import partial
 from itertools import chain
 from pathlib import Path
-from typing import Any, Protocol
+from typing import Protocol
 
-import msgspec
-
-from actors.runtime.cores import available_cores
-from actors.systems.registry import known_version
-from experiments.errors import InputError, RunFailed
-from experiments.metrics import health
-from experiments.metrics.bottlenecks.detection import limited_by
-from experiments.metrics.bottlenecks.evidence import evidence
 from experiments.metrics.disturbance import disturbance
-from experiments.metrics.group_leaders import imbalance
-from experiments.metrics.redundancy import replicas_behind
-from experiments.metrics.run_metrics import run_metrics
 from experiments.metrics.run_result import RunResult
 from experiments.metrics.surveyed_links import with_surveyed_links
-from experiments.model.capacity import capacity
 from experiments.runner.events import Advanced, Ended, Retrying, RunEvent, Started
+from experiments.runner.execution import failure
 from experiments.runner.observer import SweepObserver
 from experiments.runner.plan import Plan
 from experiments.runner.remeasuring import Remeasuring, repeat_reason
+from experiments.runner.run_rows import row_of
 from experiments.runner.suite_plan import answered_ids, first_stage, resolved
-from experiments.schema.rows import Run, as_run
-from experiments.schema.validity import OK
+from experiments.schema.rows import Run
 from experiments.signals import signals_deferred
-from experiments.storage import REVISION, environment
+from experiments.storage import environment
 from experiments.storage.attempts import as_planned
 from experiments.storage.store import (
-    CONFIGURATION_COLUMNS,
-    FIRST_COLUMNS,
-    RESULTS_FORMAT,
     ResultsWriter,
     StoredRuns,
 )
 from experiments.suite import RunSpec, Suite
-from experiments.suite.run_config import RunConfig, has_changed_files
-
-_FIELDS_STORED_AS_FILES = ("tables", "evidence")
-"""The fields of a `RunResult` that are stored in files, and not as columns of its row."""
+from experiments.suite.run_config import has_changed_files
 
 _Stored = list[tuple[RunSpec, Run]]
 """An attempt at one run, or at the runs of a duet, with the rows that it has stored."""
-
-_log = logging.getLogger(__name__)
-
-
-def failure(error: Exception) -> RunResult:
-    """Return the result of a run that failed with `error`; log the stack trace of a bug."""
-    if isinstance(error, RunFailed):
-        return RunResult.failed(str(error))
-    _log.error("a run failed", exc_info=error)
-    return RunResult.failed(f"internal error: {type(error).__name__}: {error}")
-
-
-def execute(measure: Callable[[], RunResult]) -> RunResult:
-    """Call `measure`, and return its result or its failure, with its start time and duration."""
-    (measured,) = execute_together(lambda: [measure()], 1)
-    return measured
-
-
-def execute_together(measure: Callable[[], list[RunResult]], runs: int) -> list[RunResult]:
-    """Like `execute`, for `runs` concurrent runs."""
-    started_at = datetime.now(UTC).isoformat(timespec="seconds")
-    started_s = time.monotonic()
-    try:
-        results = measure()
-    except Exception as error:  # One broken run must not stop a sweep of many hours.
-        results = [failure(error)] * runs
-    wall_s = time.monotonic() - started_s
-    return [result._replace(started_at=started_at, wall_s=wall_s) for result in results]
 
 
 class Backend(AbstractContextManager["Backend"], Protocol):
@@ -262,87 +210,3 @@ def _store(
         row = row_of(suite, run, measured, provenance)
         results.save_run(row, measured.tables)
     return row
-
-
-def row_of(
-    suite: Suite, run: RunSpec, measured: RunResult, provenance: Mapping[str, str | int]
-) -> Run:
-    """Return the row of a run. `provenance` describes the machine, with its `cores`."""
-    columns = {
-        **_measured_columns(run.config, measured),
-        "suite": suite.name,
-        "precision": suite.precision,
-        "former_rate": 0.0,
-        "repeat": run.repeat,
-        "run_id": run.run_id,
-        "system_version": known_version(run.config),
-        "own_digests": run.config.own_files,
-        "results_format": RESULTS_FORMAT,
-        "revision": REVISION,
-        **provenance,
-    }
-    columns |= _bottleneck_columns(run.config, measured, as_run(columns))
-    columns["disturbance"] = disturbance(as_run(columns))
-    column_order = dict.fromkeys([*FIRST_COLUMNS, *CONFIGURATION_COLUMNS, *columns])
-    return as_run({key: columns[key] for key in column_order})
-
-
-def with_bottleneck(config: RunConfig, measured: RunResult) -> Run:
-    """Return the measured columns of a run on this machine, with `limited_by` and its evidence."""
-    columns = _measured_columns(config, measured) | {"cores": available_cores()}
-    return as_run(columns | _bottleneck_columns(config, measured, as_run(columns)))
-
-
-def _measured_columns(config: RunConfig, measured: RunResult) -> dict[str, Any]:
-    """Return the columns with the settings, the metrics and the outcome of a run."""
-    measured_config = measured.measured_config(config)
-    metrics = run_metrics(measured_config, measured.tables)
-    outage = ""
-    if measured.outcome == OK:
-        outage = health.outage(measured_config, measured.tables, measured.frequent_error)
-    # An outage after a fault is a result. Without a fault, it means that the run has failed.
-    if outage and not config.faults and measured.safety == OK:
-        measured = measured._replace(outcome=outage, safety="")
-    if measured.outcome != OK:
-        metrics = dict.fromkeys(metrics, math.nan)
-    return {
-        **msgspec.structs.asdict(config),
-        **metrics,
-        **_capacity_columns(config),
-        **{
-            key: value
-            for key, value in measured._asdict().items()
-            if key not in _FIELDS_STORED_AS_FILES
-        },
-        "outage": outage,
-        "speed_probe_ms": math.nan,  # Only a quota of CPU time had it.
-        "replicas_behind": replicas_behind(measured_config, measured.tables),
-    }
-
-
-def _bottleneck_columns(config: RunConfig, measured: RunResult, row: Run) -> dict[str, Any]:
-    """Return the column `limited_by`, which names a run's bottleneck.
-
-    The result also has the evidence, such as the utilization of the busiest resource.
-    `row` has all other columns.
-    """
-    measured_config = measured.measured_config(config)
-    tables = measured.tables
-    counter_evidence = evidence(measured_config, tables["counters"], row)
-    evidence_columns = counter_evidence | imbalance(measured_config, tables, row)
-    # The simulator may have found the bottleneck by pilots. Otherwise the evidence decides.
-    cause = measured.limited_by or limited_by(as_run({**row, **evidence_columns})).value
-    return evidence_columns | {"limited_by": cause}
-
-
-def _capacity_columns(config: RunConfig) -> dict[str, Any]:
-    """Return the highest throughput that the limits of the hosts allow, and its bottleneck."""
-    if config.is_modelled:
-        try:
-            bound = capacity(config)
-        except InputError as error:
-            _log.warning("cannot compute the capacity: %s", error)
-        else:
-            if math.isfinite(bound.throughput_rps):
-                return {"capacity_rps": bound.throughput_rps, "bottleneck": bound.stored_name}
-    return {"capacity_rps": math.nan, "bottleneck": ""}

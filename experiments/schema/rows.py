@@ -107,6 +107,7 @@ class RunOrPoint(SettingColumns, _Measures):
     nodes: int
     system_version: str
     batch_bytes_mean: float
+    disturbance: float
 
 
 class Run(RunOrPoint):
@@ -161,7 +162,6 @@ class Run(RunOrPoint):
     version_mismatch: str
     clock_error_ms: float
     background_cpu_share: float
-    disturbance: float
     batch_loss_share: float
     backlog_share: float
     machine_share: float

@@ -546,8 +546,8 @@ class StoredRuns:
         return self._column("nodes")
 
     def usual_probes_ms(self) -> list[float]:
-        """Return each run's `usual_probe_ms`."""
-        return list(self._column("usual_probe_ms").values())
+        """Return the `usual_probe_ms` of the runs with a soft quota."""
+        return [each for each in self._column("usual_probe_ms").values() if each and each > 0]
 
     def _column(self, key: str) -> dict[str, Any]:
         if not self._merged_table.num_rows:

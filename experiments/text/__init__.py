@@ -20,6 +20,7 @@ if TYPE_CHECKING:
         format_three_digits,
         format_value,
         format_values,
+        joined,
         listed,
         round_significant,
     )

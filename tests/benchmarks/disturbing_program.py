@@ -52,9 +52,14 @@ def disturbing(seed: int, duration_s: float = 900.0) -> Iterator[None]:
             program.kill()
 
 
-if __name__ == "__main__":
+def main() -> None:
+    """Disturb the machine for the given time."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--seconds", type=float, default=600.0)
     arguments = parser.parse_args()
     disturb(arguments.seed, arguments.seconds)
+
+
+if __name__ == "__main__":
+    main()

@@ -25,9 +25,10 @@ from actors.host_limits.profiles import PROFILES
 from actors.protocols.config import WINDOW_MAX
 from actors.protocols.registry import PROTOCOLS, replicated_protocols
 from experiments.model.capacity import LARGE_BATCH_BYTES, batch_settings, capacity
+from experiments.runner.execution import execute
+from experiments.runner.run_rows import row_of
 from experiments.runner.search.peak_search import PeakPlan
 from experiments.runner.simulated.simulated_backend import simulate
-from experiments.runner.sweep import execute, row_of
 from experiments.schema.rows import Run, cell
 from experiments.storage.answers import Answers
 from experiments.suite import RunSpec, Suite, parse

@@ -42,7 +42,7 @@ from actors.runtime.work_probe import _decode, _encode, _Message, probe_ms, usua
 from experiments.metrics.run_result import RunResult
 from experiments.reproduction.real_hosts import suites, survey
 from experiments.runner.on_ray.ray_backend import RayBackend
-from experiments.runner.sweep import with_bottleneck
+from experiments.runner.run_rows import with_bottleneck
 from experiments.suite.measured_suites import REPLICAS
 from experiments.suite.run_config import RunConfig
 from tests.benchmarks.disturbing_program import disturbing

@@ -20,8 +20,8 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from experiments.runner.on_ray.ray_backend import RayBackend
+from experiments.runner.run_rows import with_bottleneck
 from experiments.runner.simulated.bottleneck_pilots import relax
-from experiments.runner.sweep import with_bottleneck
 from experiments.schema.bottleneck import Cause, CauseKind, cause_of
 from experiments.schema.bottleneck_names import bottleneck_name
 from experiments.schema.rows import Run

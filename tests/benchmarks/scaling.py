@@ -36,7 +36,7 @@ from experiments.analysis.warnings.result_checks import check_results
 from experiments.metrics.run_result import RunResult, to_tables
 from experiments.runner.on_ray.ray_connection import RayConnection
 from experiments.runner.progress.monitor import ProgressWriter
-from experiments.runner.sweep import row_of
+from experiments.runner.run_rows import row_of
 from experiments.schema.rows import Run, as_run
 from experiments.schema.tables import TABLES
 from experiments.storage import environment, store

@@ -13,7 +13,7 @@ from tests.support.fake_reproduction import invoke
 
 @pytest.fixture(params=[RuntimeError("the\ncause"), OSError(errno.ENOSPC, "the cause")], ids=repr)
 def folder(request, tmp_path, monkeypatch):
-    def fail(*_):
+    def fail(*_, **__):
         raise request.param
 
     for name in (

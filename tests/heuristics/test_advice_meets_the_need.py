@@ -20,8 +20,8 @@ from experiments.extras.advice.design import Design, UnderLoad
 from experiments.extras.advice.model_error import latency_speedup_min
 from experiments.extras.advice.question import Question
 from experiments.extras.advice.recommendation import cheap_designs, with_needed_guarantees
+from experiments.runner.run_rows import with_bottleneck
 from experiments.runner.simulated.simulated_backend import simulate
-from experiments.runner.sweep import with_bottleneck
 from experiments.suite.run_config import RunConfig
 from tests.heuristics.scoring import Corpus, scored_on
 from tests.properties.drawn import Settings

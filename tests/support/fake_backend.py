@@ -14,7 +14,7 @@ from actors.cluster.links import Link
 from experiments.metrics.run_result import RunResult
 from experiments.runner.backends import Backends
 from experiments.runner.events import Ended, RunEvent, Started
-from experiments.runner.sweep import execute
+from experiments.runner.execution import execute
 from experiments.schema.tables import (
     COUNTERS_COLUMNS,
     EVENTS_COLUMNS,

@@ -10,7 +10,7 @@ import pandas as pd
 from actors.cluster.links import Link
 from experiments.metrics.run_result import RunResult
 from experiments.metrics.surveyed_links import with_surveyed_links
-from experiments.runner.sweep import row_of
+from experiments.runner.run_rows import row_of
 from experiments.schema.rows import Run
 from experiments.schema.tables import TABLES, TIMELINE_COLUMNS
 from experiments.storage import environment

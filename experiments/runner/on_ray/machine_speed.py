@@ -13,7 +13,7 @@ The caller then retries the run, usually with a higher dilation.
 from experiments.metrics.bottlenecks.detection import REAL_SATURATED_SHARE
 from experiments.metrics.lateness import lateness_ms, stall_s
 from experiments.metrics.run_result import RunResult
-from experiments.runner.sweep import with_bottleneck
+from experiments.runner.run_rows import with_bottleneck
 from experiments.schema.bottleneck import Cause, CauseKind, cause_of
 from experiments.schema.validity import OK
 from experiments.suite.run_config import RunConfig

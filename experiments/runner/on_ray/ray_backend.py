@@ -38,6 +38,7 @@ from experiments.errors import ConnectionFailed, RunFailed
 from experiments.metrics.run_result import RunResult, to_tables
 from experiments.metrics.stopping_rule import StoppingRule
 from experiments.runner.events import Ended, Retrying, RunEvent, Started
+from experiments.runner.execution import execute_together
 from experiments.runner.on_ray.address_line import AddressLine
 from experiments.runner.on_ray.duet_partners import duets_of
 from experiments.runner.on_ray.machine_speed import (
@@ -49,7 +50,6 @@ from experiments.runner.on_ray.placement_floor import PlacementFloor
 from experiments.runner.on_ray.ray_connection import RayConnection, noticing_lost_head
 from experiments.runner.on_ray.sweep_nodes import SweepNodes, placement_of
 from experiments.runner.simulated.window_pilots import with_piloted_windows_isolated
-from experiments.runner.sweep import execute_together
 from experiments.schema.validity import OK
 from experiments.signals import run_async
 from experiments.suite import RunSpec

@@ -3,7 +3,7 @@
 The settings of a run give its *nominal time* (`run_s`). `Pace` compares that with what runs of the
 same `RunKind` really take. A simulation reports its progress, so it sets the pace even before it
 ends. `SweepProgress` sums the nominal times per kind, so an update costs the same however many runs
-are left. No result depends on this module.
+are left. No result depends on the pace.
 
 In the simulator, several runs share the cores. On Ray, a run takes place in real time.
 """

@@ -14,7 +14,9 @@ from experiments.errors import RunFailed
 from experiments.metrics.run_result import RunResult, to_tables
 from experiments.metrics.stopping_rule import JUDGED_SHARE, StoppingRule
 from experiments.runner.events import Advanced, Ended, RunEvent, Started
+from experiments.runner.execution import execute, failure
 from experiments.runner.planning import simulation_cost
+from experiments.runner.run_rows import with_bottleneck
 from experiments.runner.simulated.bottleneck_pilots import cause
 from experiments.runner.simulated.local_pool import (
     LocalWorkerPool,
@@ -25,7 +27,6 @@ from experiments.runner.simulated.local_pool import (
     report,
 )
 from experiments.runner.simulated.window_pilots import with_piloted_windows
-from experiments.runner.sweep import execute, failure, with_bottleneck
 from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig
 

@@ -16,8 +16,8 @@ from actors.cluster.inventory import Node
 from actors.cluster.links import Link
 from experiments.runner.events import Ended, RunEvent
 from experiments.runner.planning import fairness
+from experiments.runner.run_rows import with_bottleneck
 from experiments.runner.survey.cpu_quota import with_quota
-from experiments.runner.sweep import with_bottleneck
 from experiments.suite import RunSpec, Suite, run_of
 from experiments.suite.run_config import RunConfig
 

@@ -26,7 +26,7 @@ from actors.protocols.types import NodeId
 from actors.runtime.metrics import BIN_S, RunMetrics
 from experiments.errors import RunFailed, Terminated
 from experiments.runner.on_ray.ray_backend import RayBackend
-from experiments.runner.sweep import with_bottleneck
+from experiments.runner.run_rows import with_bottleneck
 from experiments.schema.bottleneck_names import bottleneck_name
 from experiments.signals import signals_as_exceptions
 from experiments.suite.run_config import RunConfig

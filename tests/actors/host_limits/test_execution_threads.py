@@ -3,8 +3,8 @@
 import pytest
 
 from experiments.model.capacity import capacity
+from experiments.runner.run_rows import with_bottleneck
 from experiments.runner.simulated.simulated_backend import simulate
-from experiments.runner.sweep import with_bottleneck
 from experiments.schema.bottleneck import Bottleneck, Cause, Place
 from tests.support.on_ray import run_until_valid
 from tests.support.simulated import measure, point

@@ -11,6 +11,11 @@ from actors.runtime.soft_quota import ARREARS_S, BURST_S, SLICE_S, SoftQuota, li
 CORES = 0.1
 
 
+@pytest.fixture(autouse=True)
+def without_real_waits_for_a_core(monkeypatch) -> None:
+    monkeypatch.setattr(CoreWait, "total_s", lambda _: 0.0)
+
+
 class Actor:
     def __init__(self, folder: Path, host: int = 0, dilation: float = 1.0, clock=None) -> None:
         self.clock = clock or [100.0]

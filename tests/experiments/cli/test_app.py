@@ -52,7 +52,7 @@ class Bench:
         self.backends: list[FakeBackend] = []
         self.addresses: list[str | None] = []
 
-    def make_backend(self, address: str | None, *_: object) -> FakeBackend:
+    def make_backend(self, address: str | None, *_: object, **__: object) -> FakeBackend:
         self.addresses.append(address)
         self.backends.append(FakeBackend(self.behave))
         return self.backends[-1]
@@ -239,7 +239,7 @@ def test_a_sweep_that_loses_its_cluster_prints_how_to_resume(
     monkeypatch.setattr(sys, "argv", ["paxoscope", "run", "x.toml", "--address", "head:6379"])
     make = bench.make_backend
 
-    def make_lossy(address: str | None, *_: object) -> FakeBackend:
+    def make_lossy(address: str | None, *_: object, **__: object) -> FakeBackend:
         backend = make(address)
         monkeypatch.setattr(backend, "run_all", lose_third, raising=False)
         return backend

@@ -13,8 +13,9 @@ from experiments.analysis.sweep import Sweep
 from experiments.analysis.warnings.result_checks import check_results
 from experiments.metrics import health
 from experiments.metrics.run_result import RunResult
+from experiments.runner.execution import execute
+from experiments.runner.run_rows import row_of
 from experiments.runner.simulated.simulated_backend import simulate
-from experiments.runner.sweep import execute, row_of
 from experiments.schema.bottleneck import Cause
 from experiments.schema.tables import TABLES, TIMELINE_COLUMNS
 from experiments.schema.validity import is_valid_run
@@ -95,7 +96,7 @@ def test_write_downtime_counts_although_reads_succeed(
 def test_a_throughput_that_leaves_a_follower_behind_is_no_peak(
     followers: tuple[int, ...], lag: float, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("experiments.runner.sweep.known_version", lambda _: "3.4")  # External.
+    monkeypatch.setattr("experiments.runner.run_rows.known_version", lambda _: "3.4")  # External.
     row = _row(REAL, _real(BINS >= 0, BINS < 0, received=(15_000, *followers)))
     assert row["follower_lag_share"] == pytest.approx(lag)
     assert row["limited_by"] == (Cause.LAGGING_FOLLOWER if lag > 0.1 else "uplink")

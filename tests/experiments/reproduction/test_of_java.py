@@ -9,7 +9,7 @@ POINTS = {"java17_replicas": table("replicas", (3, 11), jpaxos=[20, 20], spaxos=
 
 def test_the_peak_ratio_is_shown_beside_the_measured_cpu_time_ratio() -> None:
     found = score("java-ratio", POINTS)
-    assert (found["ours"], found["verdict"]) == ("4.5 times", "trend")
+    assert (found["ours"], found["verdict"]) == ("4.5 times on 11 hosts", "trend")
     _, real = found["evidence"].series
     assert real.x == (3, 5, 7)
     assert real.y == pytest.approx([49.4 / 16.0, 49.2 / 13.1, 52.1 / 10.7])

@@ -12,18 +12,17 @@ from actors.protocols.registry import PROTOCOLS
 from actors.protocols.types import NodeId
 from actors.runtime import host_meter
 from actors.runtime.soft_quota import SoftQuota
+from experiments.runner.run_rows import row_of
 from experiments.schema.bottleneck import Cause
 from experiments.schema.columns import CAUSES, described_tables
 from experiments.schema.measures import MEASURES, SURVEYED_LINK
 from experiments.schema.tables import COUNTERS_COLUMNS, TABLES
-from experiments.storage.answers import Answers
-from experiments.storage.journal import Row
+from experiments.storage import environment
 from experiments.suite import Suite, expand
 from experiments.suite.run_config import RunConfig
 from tests.support import loopback
 from tests.support.fake_backend import FakeBackend
 from tests.support.fake_ray_actors import Called
-from tests.support.fixed_runs import run_all
 from tests.support.links import links_of
 from tests.support.node_samples import measured_with
 
@@ -32,24 +31,13 @@ def described(table: str) -> list[str]:
     return [name for names in described_tables()[table].columns for name in names.split()]
 
 
-class LastRow:
-    """Stores the row of the last run."""
-
-    def __init__(self) -> None:
-        self.row: Row = {}
-
-    def answers(self) -> Answers:
-        return Answers()
-
-    def save_run(self, row: Row, tables: object) -> None:
-        self.row = row
-
-
 def test_every_column_of_the_table_of_runs_is_described() -> None:
-    suite, last_row = Suite(name="docs", base={"clients": 1, "duration_s": 0.1}), LastRow()
+    suite = Suite(name="docs", base={"clients": 1, "duration_s": 0.1})
+    (run,) = expand(suite)
     with FakeBackend() as backend:
-        run_all(suite, expand(suite), backend=backend, results=last_row)
-    columns = [key for key in last_row.row if key not in RunConfig.__struct_fields__]
+        *_, ended = backend.run_all([run])
+    row = row_of(suite, run, ended.result, environment.describe())
+    columns = [key for key in row if key not in RunConfig.__struct_fields__]
     assert sorted(described("runs")) == sorted({*columns, "checksums", "in_last_suite"})
 
 

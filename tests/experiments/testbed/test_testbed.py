@@ -228,7 +228,7 @@ TWO_LIMITS = """
 import sys
 from experiments.metrics.bottlenecks.detection import limited_by
 from experiments.runner.on_ray.ray_backend import RayBackend
-from experiments.runner.sweep import with_bottleneck
+from experiments.runner.run_rows import with_bottleneck
 from experiments.suite.run_config import RunConfig
 from experiments.testbed import testbed
 from experiments.testbed.network import Limits

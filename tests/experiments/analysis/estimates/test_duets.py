@@ -3,7 +3,7 @@ import pytest
 
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.estimates.speedups import speedup
-from experiments.runner.sweep import row_of
+from experiments.runner.run_rows import row_of
 from experiments.schema.rows import points_in
 from experiments.suite import Suite, expand
 from tests.support.fake_backend import measured

@@ -19,8 +19,8 @@ from experiments.analysis.warnings.result_checks import (
 from experiments.analysis.warnings.rules import RULES
 from experiments.metrics.bottlenecks.detection import limited_by
 from experiments.metrics.offered_load import sustained_load
+from experiments.runner.run_rows import row_of
 from experiments.runner.simulated.simulated_backend import simulate
-from experiments.runner.sweep import row_of
 from experiments.storage import environment
 from experiments.suite import expand, load_suite, parse
 from tests.support.facts import numbers

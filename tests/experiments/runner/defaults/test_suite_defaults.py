@@ -98,7 +98,7 @@ def test_a_folder_that_began_without_a_quota_gets_one_once_it_is_left_open(lapto
 
 
 @pytest.mark.parametrize(
-    ("changes", "quota_cores"), [({"replicas": 3}, 0.1), ({"replicas": 11}, 0.05)]
+    ("changes", "quota_cores"), [({"replicas": 3}, 0.15), ({"replicas": 11}, 0.08)]
 )
 def test_a_rerun_keeps_its_parents_quota_if_the_machine_allows_it(
     laptop, tmp_path, changes, quota_cores

@@ -13,7 +13,7 @@ from actors.operating_system import allowed_cores
 from actors.runtime.steady_cores import SteadyCores
 from experiments.metrics.measurement_window import sums_in_window
 from experiments.runner.on_ray.ray_backend import RayBackend
-from experiments.runner.sweep import with_bottleneck
+from experiments.runner.run_rows import with_bottleneck
 from experiments.schema.bottleneck import Bottleneck
 from experiments.schema.rows import Run
 from experiments.storage import store
