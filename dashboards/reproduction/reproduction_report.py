@@ -36,6 +36,7 @@ from dashboards.reproduction.claim_warnings import ClaimWarnings
 from experiments.analysis import group_by_rule
 from experiments.analysis.warnings.result_checks import RuleSummary, at_percentile, check_results
 from experiments.reproduction.headline import Headline, read_headline
+from experiments.reproduction.main_result import stated_speedups
 from experiments.reproduction.readings import points_of
 from experiments.reproduction.real_hosts import peak_table
 from experiments.reproduction.real_hosts.descriptions import describe_hardware
@@ -45,7 +46,13 @@ from experiments.reproduction.real_hosts.suites import why_left_out
 from experiments.reproduction.selection import measured_figures
 from experiments.schema import is_valid
 from experiments.storage import RUNS_FILE
-from experiments.storage.reproduction_files import MESSAGES, Score, known_options, runs_of_suite
+from experiments.storage.reproduction_files import (
+    MESSAGES,
+    Score,
+    known_options,
+    read_scores,
+    runs_of_suite,
+)
 from experiments.storage.table_files import read_table, to_pandas
 from experiments.suite import FIGURES
 from experiments.suite.evaluations import DEFAULT, EVALUATIONS, Evaluation, Figure
@@ -246,7 +253,8 @@ def _runs(folder: Path, suites: Sequence[str]) -> pd.DataFrame:
 
 def _peak_rows(folder: Path, suites: Sequence[str]) -> list[peak_table.PeakRow]:
     with_peaks = (suite for suite in suites if suite in peak_table.SUITES)
-    return peak_table.peak_rows({suite: points_of(_runs(folder, [suite])) for suite in with_peaks})
+    points = {suite: points_of(_runs(folder, [suite])) for suite in with_peaks}
+    return peak_table.peak_rows(points, stated_speedups(read_scores(folder)))
 
 
 def _provenance(runs: pd.DataFrame, figures: Sequence[Figure]) -> Mapping[str, Any]:

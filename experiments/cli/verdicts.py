@@ -18,7 +18,7 @@ from experiments.reproduction.claims import in_groups
 from experiments.reproduction.folder import Reproduction
 from experiments.reproduction.groups import Group, is_testable
 from experiments.reproduction.headline import SECOND_HAND, Headline, read_headline
-from experiments.reproduction.main_result import main_score
+from experiments.reproduction.main_result import main_score, stated_speedups
 from experiments.reproduction.readings import COMPARED, Points, points_of
 from experiments.reproduction.real_hosts import peak_table
 from experiments.reproduction.real_hosts.place import place_of_reproduction
@@ -45,8 +45,9 @@ class _Detail(IntEnum):
 def show_reproduction(ended: Reproduction, console: Terminal) -> None:
     """Print the results in as much detail as fits in `LINES_MAX`, and write the report."""
     folder = ended.folder
-    peaks = _peaks(_peak_points(folder))
-    answer = _answer(read_headline(folder, read_scores(folder)))
+    scores = read_scores(folder)
+    peaks = _peaks(_peak_points(folder), scores)
+    answer = _answer(read_headline(folder, scores))
     groups = in_groups(ended.scores)
     place = Text(f"Results {place_of_reproduction(folder)}", "bold")
     for detail in _Detail:
@@ -71,9 +72,9 @@ def _peak_points(folder: Path) -> Points:
     return {name: points_of(runs) for name, runs in suites if name in peak_table.SUITES}
 
 
-def _peaks(points: Points) -> list[RenderableType]:
+def _peaks(points: Points, scores: Sequence[Score]) -> list[RenderableType]:
     """Return a line for each host count, with the suites side by side, or nothing."""
-    rows = peak_table.peak_rows(points, has_rate_intervals=False)
+    rows = peak_table.peak_rows(points, stated_speedups(scores), has_rate_intervals=False)
     if not rows:
         return []
     sizes = list(dict.fromkeys(row.request_bytes for row in rows))

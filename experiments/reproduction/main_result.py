@@ -58,6 +58,14 @@ def main_score(scores: Sequence[Score]) -> Score | None:
     return next((score for score in scores if score["id"] in (_MEASURED_ID, _MODELLED_ID)), None)
 
 
+def stated_speedups(scores: Sequence[Score]) -> dict[str, dict[int, Estimate]]:
+    """Return the speedups that the main claim was judged by, under the name of its suite."""
+    score = main_score(scores)
+    claim = find_claim(score["id"]) if score else None
+    evidence = score.get("evidence") if score else None
+    return {claim.suites[0]: _speedups(evidence.series[0])} if claim and evidence else {}
+
+
 def read_main_result(folder: Path, score: Score) -> MainResult:
     """Return the result behind a `main_score`. Suites that cannot be read only cost details."""
     evidence = score.get("evidence")

@@ -28,7 +28,7 @@ from experiments.reproduction.folder import (
 from experiments.reproduction.real_hosts import suites
 from experiments.reproduction.real_hosts.hardware import TEST_BED_MBIT_S, Hardware, Setup
 from experiments.reproduction.real_hosts.stored import HARDWARE_KEY, hardware_of
-from experiments.reproduction.real_hosts.survey import find_hardware
+from experiments.reproduction.real_hosts.survey import can_build_test_bed, find_hardware
 from experiments.reproduction.selection import measured_figures, wanted_figures
 from experiments.runner.sweep import missing_runs
 from experiments.suite import RunSpec, Suite, evaluations
@@ -121,12 +121,21 @@ def plan_measurement(
     possible = suites.suites_for(hardware, quick=quick)
     missing = {}
     for suite in (possible[name] for name in wanted if name in possible):
-        if runs := missing_runs(suite, folder / suite.name):
+        if runs := missing_runs(
+            suite, folder / suite.name, with_disturbed=_can_run(hardware, suite)
+        ):
             missing[suite.name] = runs
     plan = MeasurementPlan(name, folder, hardware, possible, wanted, missing)
     if plan.needs_test_bed:  # A folder that root has begun may be resumed without root.
         network.check_prerequisites()
     return plan
+
+
+def _can_run(hardware: Hardware, suite: Suite) -> bool:
+    """Return whether this process can run a suite, itself or on a test bed that it builds."""
+    if suite.name in suites.on_test_bed(hardware):
+        return is_on_own_test_bed() or can_build_test_bed()
+    return not is_on_own_test_bed()
 
 
 def _hardware_for(folder: Path, address: str | None, *, pin_cores: bool) -> Hardware:

@@ -10,12 +10,12 @@ from typing import Any
 
 import pandas as pd
 
+from experiments.analysis.estimates.cell import is_worsened
 from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.noise import with_pooled_prior
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.estimates.ratio import times_of
 from experiments.analysis.estimates.speedups import best_of, peak_cell
-from experiments.metrics.disturbance import are_disturbed
 from experiments.schema.bottleneck import Bottleneck
 from experiments.schema.bottleneck_names import describe_bottleneck
 from experiments.schema.measures import THROUGHPUT
@@ -42,7 +42,8 @@ def points_of(runs: pd.DataFrame) -> pd.DataFrame:
     """Return a row for each point of some runs. A point without a valid run has nan."""
     all_points = runs[list(POINT)].drop_duplicates()
     valid = runs[is_valid(runs)]
-    by_point = valid.assign(**{DISTURBED: are_disturbed(valid)}).groupby(
+    is_disturbed = valid.reindex(columns=["disturbance"])["disturbance"] > 1
+    by_point = valid.assign(**{DISTURBED: is_disturbed}).groupby(
         varying(valid, POINT), sort=False, dropna=False
     )
     points = aggregate_repeats(runs).assign(**{DISTURBED: by_point[DISTURBED].mean().to_numpy()})
@@ -88,10 +89,7 @@ def peak_of(rows: pd.DataFrame) -> Estimate:
 
 def peak_estimate(point: Point) -> Estimate:
     """Return a point's throughput, as a bound unless it is an undisturbed peak."""
-    estimate = peak_cell(point).estimate
-    if _is_disturbed(point):
-        return estimate._replace(bound="unknown" if estimate.may_be_lower else "at least")
-    return estimate
+    return peak_cell(point).estimate
 
 
 def ratio_of_peaks(rows: pd.DataFrame, baseline: pd.DataFrame, choices: int = 1) -> Estimate:
@@ -143,7 +141,7 @@ def why_bounded(key: str, *tables: pd.DataFrame) -> str:
         for value, rows in table.groupby(key):
             best = fastest(rows)
             name = presentations.find_presentation(best["protocol"]).label
-            if _is_disturbed(best):
+            if is_worsened(best, THROUGHPUT):
                 return (
                     f"With {key} = {value}, other programs disturbed the runs of {name}, so its "
                     "peak may be higher."
@@ -161,8 +159,3 @@ def why_bounded(key: str, *tables: pd.DataFrame) -> str:
                     "is only a lower bound on its peak."
                 )
     return ""
-
-
-def _is_disturbed(point: Point) -> bool:
-    """Return whether so many runs were disturbed that the median may be one of them."""
-    return DISTURBED in point and cell(point, DISTURBED) >= 1 / 2

@@ -107,7 +107,7 @@ def prepare_sweep(
     if not as_stated:
         suite = with_defaults(suite)
     if origin and origin.resolve() != folder.resolve():
-        suite = _with_hosts_of(origin, suite)
+        suite = _with_hosts_of(origin, suite, is_quota_given="preferred_quota_cores" in overrides)
         if suite.load and "reference_rate_rps" not in overrides:
             suite = _with_rate_of(origin, suite)
     if console:
@@ -131,10 +131,11 @@ def _with_rate_of(origin: Path, suite: Suite) -> Suite:
     return suite
 
 
-def _with_hosts_of(origin: Path, suite: Suite) -> Suite:
+def _with_hosts_of(origin: Path, suite: Suite, *, is_quota_given: bool) -> Suite:
     """Return a suite with the request size and the soft quota that its origin's survey chose."""
     surveyed = replace(suite, survey=last_survey(origin))
-    quota_cores = suite.preferred_quota_cores or surveyed.quota_cores
+    # The origin's machine may not have allowed the quota that the origin itself preferred.
+    quota_cores = (0.0 if is_quota_given else surveyed.quota_cores) or suite.preferred_quota_cores
     base = suite.base | surveyed.surveyed_settings
     return replace(suite, base=base, preferred_quota_cores=quota_cores)
 

@@ -58,18 +58,22 @@ def _as_it_ran(suite: Suite, *, states_clients: bool = True) -> Suite:
     """Return a suite that ran as it was stated, with each value that Paxoscope would now choose."""
     if suite.is_tuned or suite.point_count > RUNS_MAX:
         return suite
+    described = list(replace(suite, survey=None).described())
+    # A case can state a value only for all its points. These change nothing for the others.
+    has_real_hosts = any(point.has_real_hosts for point, _ in described)
+    has_faults = any(point.faults for point, _ in described)
     usual, unchosen, is_on_ray = RunConfig(), [], False
-    for point, given in replace(suite, survey=None).described():
+    for point, given in described:
         is_closed_loop = not (point.arrival_rate_rps or suite.is_searched(point))
         is_chosen = {
-            "clients": is_closed_loop and states_clients and has_peak(point),
-            "requests_per_frame_max": point.has_real_hosts,
-            "soft_quota_cores": point.has_real_hosts and not suite.fills_cpu,
-            "cores_per_host": point.has_real_hosts and not suite.load,
+            "clients": is_closed_loop and (states_clients or not has_peak(point)),
+            "requests_per_frame_max": has_real_hosts,
+            "soft_quota_cores": has_real_hosts and not suite.fills_cpu,
+            "cores_per_host": has_real_hosts and not suite.load,
             "lagging_replicas": point.has_real_hosts and not suite.load,
             "batch_bytes_max": point.has_real_hosts and not suite.is_searched(point),
             "kv_start": starts_empty(point),
-            "client_timeout_ms": bool(point.faults),
+            "client_timeout_ms": has_faults and not suite.is_searched(point),
             "duration_s": bool(point.faults),
         }
         keys = (key for key in is_chosen if is_chosen[key] and key not in given)

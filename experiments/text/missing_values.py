@@ -32,7 +32,8 @@ def _of_row(table: ComparisonTable, row: Row) -> Iterator[Caveat]:
         yield Caveat(f"overloaded at {rate}", "Latency grows without bound, so no ratio is given.")
     else:
         fix = Fix("Measure this rate", {"arrival_rate_rps": f"{rate_rps:g}"})
-        yield Caveat(f"not measured at {rate}", "Curves are not extrapolated.", fix)
+        reason = "Curves are read only between sustained rates on the same hosts."
+        yield Caveat(f"not measured at {rate}", reason, fix)
 
 
 def _of_missed_limit(table: ComparisonTable, limit_ms: float) -> Caveat:

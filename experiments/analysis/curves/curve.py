@@ -25,7 +25,7 @@ from experiments.analysis.curves.segment import (
 from experiments.analysis.estimates.estimate import Estimate, is_at_most
 from experiments.analysis.estimates.noise import READING_ERRORS, Noise, with_reach
 from experiments.analysis.estimates.rate_gap import is_off_rate
-from experiments.analysis.estimates.ratio import compare
+from experiments.analysis.estimates.ratio import compare, mixes_quotas
 from experiments.schema.bottleneck import is_unsustainable
 from experiments.schema.measures import MEDIAN, P99, THROUGHPUT
 from experiments.schema.rows import Point, as_point, cell
@@ -99,7 +99,7 @@ class Curve:
         if not met:
             return WithinLimit(None, missed_rps, None)
         crossing = None
-        if higher and _is_steady(higher[0]) and cell(higher[0], P99) > limit_ms:
+        if higher and _can_join(met[-1], higher[0]) and cell(higher[0], P99) > limit_ms:
             crossing = self._crossing(limit_ms)
         return WithinLimit(self._highest(met, limit_ms), missed_rps, crossing)
 
@@ -115,11 +115,11 @@ class Curve:
         )
 
     def _segment(self, lower: int, upper: int) -> Segment | None:
-        """Return the segment between two of the `points`, if both exist and have a latency."""
+        """Return the segment between two of the `points`, if they exist and can be joined."""
         if lower < 0 or upper >= len(self.points):
             return None
         ends = self.points[lower], self.points[upper]
-        return Segment(*ends, self.peak_rps) if all(map(_is_steady, ends)) else None
+        return Segment(*ends, self.peak_rps) if _can_join(*ends) else None
 
     def _highest(self, met: list[Point], limit_ms: float) -> Point:
         """Return the last point within a limit, with its offered rate as its throughput.
@@ -178,6 +178,11 @@ def is_sustained(point: Point) -> bool:
 def with_throughput(point: Point, rate_rps: float) -> Point:
     """Return a point with another throughput, such as nan for a curve that misses a limit."""
     return as_point({**point, **measure_columns(THROUGHPUT, rate_rps, rate_rps, rate_rps)})
+
+
+def _can_join(lower: Point, upper: Point) -> bool:
+    """Return whether two points have latencies of the same hosts. A light load may lack a quota."""
+    return _is_steady(lower) and _is_steady(upper) and not mixes_quotas(lower, upper)
 
 
 def _is_steady(point: Point) -> bool:

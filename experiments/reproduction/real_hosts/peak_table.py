@@ -64,11 +64,19 @@ SUITES = (REPLICAS, LINKS, "srds12_replicas")
 """The suites that have peaks by host count: with small requests, with large ones, and modelled."""
 
 
-def peak_rows(points: Points, *, has_rate_intervals: bool = True) -> list[PeakRow]:
-    """Return a row for each peak of the `SUITES` that has a valid run."""
+def peak_rows(
+    points: Points,
+    stated: Mapping[str, Mapping[int, Estimate]] = {},
+    *,
+    has_rate_intervals: bool = True,
+) -> list[PeakRow]:
+    """Return a row for each peak of the `SUITES` that has a valid run.
+
+    Speedups that a scorecard has `stated` take precedence, so the table agrees with its verdict.
+    """
     rows = []
     for suite in (suite for suite in SUITES if suite in points):
-        speedups = _speedups(points, suite)
+        speedups = {**_speedups(points, suite), **stated.get(suite, {})}
         valid = points[suite][points[suite]["throughput_rps"] > 0]
         for _, of_point in valid.groupby(["replicas", "protocol"]):
             rows.append(_row(of_point, speedups, has_rate_interval=has_rate_intervals))

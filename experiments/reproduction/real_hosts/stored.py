@@ -12,7 +12,7 @@ import pandas as pd
 from experiments.analysis.estimates import duets
 from experiments.analysis.estimates.estimate import ENDS
 from experiments.metrics.role_costs import NETWORK_COSTS
-from experiments.reproduction.readings import Points, points_of
+from experiments.reproduction.readings import DISTURBED, Points, has_disturbed_runs, points_of
 from experiments.reproduction.real_hosts.hardware import Hardware
 from experiments.schema.bottleneck import DELAYS, WINDOWS, Cause
 from experiments.schema.phases import PHASE_COLUMNS
@@ -89,6 +89,8 @@ def _columns(points: pd.DataFrame) -> dict[str, list[str | int | float | None]]:
     points = points.sort_values(list(_SETTINGS))
     columns = {key: points[key].tolist() for key in (*_SETTINGS, *_BOTTLENECK)}
     measures: tuple[str, ...] = _MEASURES
+    if has_disturbed_runs(points):  # Their peaks stay bounds.
+        columns |= {key: points[key].tolist() for key in ("disturbance", DISTURBED)}
     if duets.SERIES in points:
         columns[duets.SERIES] = points[duets.SERIES].tolist()
         measures += (duets.RELATIVE,)

@@ -33,8 +33,7 @@ class _Length(NamedTuple):
 
 
 _QUICK_LENGTHS = {
-    # The warm-up is three latencies of S-Paxos, on the slowest machine that gets 11 hosts.
-    REPLICAS: _Length(repeats=2, warmup_s=3, duration_s=6),
+    REPLICAS: _Length(repeats=2, warmup_s=4.5, duration_s=5),
     # Replies arrive a whole window at a time. On 7 hosts with 10 Mbit/s, JPaxos answers three
     # windows per second, so 16 s resolve its throughput to 2%.
     LINKS: _Length(repeats=2, warmup_s=3, duration_s=16),
@@ -52,13 +51,16 @@ _FULL_LENGTHS = {
     CRASHES: _Length(REPEATS_FOR_CONFIDENCE, warmup_s=1, duration_s=10),
 }
 
-_QUICK_CLIENTS = (30, 300, 1000, 3000, 10_000, 20_000, 40_000)
+_QUICK_WARMUPS_S = {3: 2.0, 5: 2.5, 7: 3.0, 9: 4.0}
+"""Three latencies of S-Paxos at its peak under a small quota. Fewer hosts have a lower latency."""
+
+_QUICK_CLIENTS = (100, 1000, 5000, 15_000, 20_000)
 """The loads of the client curve. The last two fill every host's window with full batches.
 
 Beyond that, further clients only queue, so both protocols have levelled off on any CPU.
 """
 
-_FULL_CLIENTS = tuple(sorted((10, 100, *_QUICK_CLIENTS)))
+_FULL_CLIENTS = tuple(sorted((10, 30, 300, 10_000, 40_000, *_QUICK_CLIENTS)))
 
 _CPU_BOUND = (REPLICAS, CLIENTS)
 
@@ -194,6 +196,7 @@ def _peaks_by_hosts(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
     counts = hardware.host_counts
     if quick and hardware.has_quota:
         counts = [n for n in counts if n <= PREDICTED_HOSTS or n == hardware.hosts_max]
+    warmups = {hosts: {"warmup_s": s} for hosts, s in _QUICK_WARMUPS_S.items() if quick}
     return {
         "description": "peak throughput vs. hosts, with small requests",
         "base": {
@@ -213,7 +216,7 @@ def _peaks_by_hosts(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
         },
         # With the clients of 11 hosts, 3 would queue each request for longer than a warm-up.
         "cases": {
-            f"{label}, {hosts} hosts": {**case, "replicas": hosts}
+            f"{label}, {hosts} hosts": {**case, "replicas": hosts, **warmups.get(hosts, {})}
             for hosts in counts
             for label, case in _at_peaks(hosts, _BATCHES_OF_CLIENTS * batch_requests).items()
         },

@@ -43,7 +43,7 @@ def find_hardware(
             raise InputError("--pin-cores is for one machine; leave it out on a cluster")
         return of_cluster(survey_cluster(cluster, hosts_max))
     return of_machine(
-        this_node(), least_slowness(), pin_cores=pin_cores, has_test_bed=_can_build_test_bed()
+        this_node(), least_slowness(), pin_cores=pin_cores, has_test_bed=can_build_test_bed()
     )
 
 
@@ -161,7 +161,7 @@ def _are_apart(nodes: Sequence[Node], hosts: int) -> bool:
     return sum(node.takes_hosts and not node.takes_clients for node in nodes) == hosts
 
 
-def _can_build_test_bed() -> bool:
+def can_build_test_bed() -> bool:
     """Return whether this process can build a test bed."""
     try:
         network.check_prerequisites()

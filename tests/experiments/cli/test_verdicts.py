@@ -12,6 +12,7 @@ from experiments.reproduction.claims import CLAIMS, in_groups
 from experiments.reproduction.folder import Reproduction
 from experiments.reproduction.groups import REAL_HOSTS, is_testable
 from experiments.reproduction.headline import read_headline
+from experiments.reproduction.main_result import stated_speedups
 from experiments.reproduction.real_hosts.peak_table import peak_rows
 from experiments.reproduction.real_hosts.stored import summarise
 from experiments.storage.reproduction_files import read_scores, write_scores
@@ -53,7 +54,9 @@ def test_a_measurement_ends_with_its_peaks_its_tested_claims_and_one_answer(
     if kind == "all suites":
         folder = shutil.copytree(WITH_LINKS, tmp_path / "measured")
     else:
-        folder = write_measurement(tmp_path, peak_runs().assign(background_cpu_share=0.5))
+        folder = write_measurement(
+            tmp_path, peak_runs().assign(background_cpu_share=0.5, disturbance=5.0)
+        )
     lines = shown(folder)
     for peak in peak_rows(summarise(folder).points, has_rate_intervals=False):
         (line,) = (line for line in lines if line.lstrip().startswith(f"{peak.hosts} "))
@@ -89,3 +92,12 @@ def test_the_validation_fits_on_a_screen() -> None:
     scorecards.show_validation(built_in_validation(), Terminal(file=screen, width=WIDTH))
     assert built_in_validation().sentence in screen.getvalue()
     assert sum(len(line) // WIDTH + 1 for line in screen.getvalue().splitlines()) < 30
+
+
+def test_the_table_of_peaks_has_the_speedups_that_the_scorecard_states() -> None:
+    scores = read_scores(WITH_LINKS)
+    (of_suite,) = stated_speedups(scores).values()
+    rows = peak_rows(summarise(WITH_LINKS).points, stated_speedups(scores))
+    for hosts, speedup in of_suite.items():
+        row = next(row for row in rows if row.hosts == str(hosts) and row.speedup)
+        assert all(f"{each:.1f}" in row.speedup for each in speedup[:3])

@@ -137,7 +137,8 @@ def test_both_peaks_have_their_clients_and_latency_beside_the_ratio(tmp_path: Pa
 @pytest.mark.system
 @pytest.mark.parametrize("background_share", [0, 0.77])
 def test_a_busy_machine_is_named_with_the_finding(tmp_path: Path, background_share: float) -> None:
-    folder = write_measurement(tmp_path, peak_runs().assign(background_cpu_share=background_share))
+    conditions = {"background_cpu_share": background_share, "disturbance": 10 * background_share}
+    folder = write_measurement(tmp_path, peak_runs().assign(**conditions))
     warnings = read_headline(folder, read_scores(folder)).warnings
     assert ("busy machine" in warnings) == (background_share > 0)
 

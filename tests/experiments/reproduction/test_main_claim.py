@@ -39,7 +39,7 @@ def peaks(jpaxos: Repeats, spaxos: Repeats, busy: Collection[tuple] = ()) -> Poi
     runs = runs_of(tuple(rates), tuple(jpaxos), (4000,), repeats=len(jpaxos[3]))
     keys = list(runs[["protocol", "replicas", "repeat"]].itertuples(index=False, name=None))
     runs["throughput_rps"] = [float(rates[name][hosts][repeat]) for name, hosts, repeat in keys]
-    runs["background_cpu_share"] = [0.5 * (key in busy) for key in keys]
+    runs["disturbance"] = [5.0 * (key in busy) for key in keys]
     return {REPLICAS: points_of(at_peak(runs))}
 
 

@@ -8,7 +8,7 @@ from experiments.errors import InputError
 from experiments.runner.defaults.suite_defaults import with_defaults
 from experiments.runner.preparation import load_to_run
 from experiments.storage import former_defaults
-from experiments.storage.former_defaults import suite_to_rerun
+from experiments.storage.former_defaults import _as_it_ran, suite_to_rerun
 from experiments.storage.record import read_record
 from experiments.storage.store import SUITE_FILE, ResultsWriter
 from experiments.suite import Suite
@@ -49,6 +49,18 @@ def test_a_suite_that_ran_as_stated_leaves_nothing_to_todays_defaults(tmp_path) 
     assert with_defaults(suite).chosen == Chosen()
     (point,) = with_defaults(suite).points()
     assert (point.clients, point.requests_per_frame_max, point.kv_start) == (1000, 0, "empty")
+
+
+def test_a_rerun_with_faults_keeps_the_clients_that_it_left_open(tmp_path) -> None:
+    suite = restated(tmp_path, 8, {"profile": "ethernet-10mbit", "faults": "1 kill host leader"})
+    assert {point.clients for point in with_defaults(suite).points()} == {1000}
+
+
+def test_a_rerun_keeps_a_default_that_only_some_of_its_points_need(tmp_path) -> None:
+    axes = {"faults": ["", "1 kill host leader"], "backend": ["simulation", "ray"]}
+    suite = Suite(name="old", base={"clients": 9}, axes=axes)
+    points = list(with_defaults(_as_it_ran(suite)).points())
+    assert {(each.client_timeout_ms, each.requests_per_frame_max) for each in points} == {(2000, 0)}
 
 
 def test_a_setting_that_the_rerun_adds_has_todays_meaning(tmp_path: Path) -> None:

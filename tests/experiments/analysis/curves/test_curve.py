@@ -145,3 +145,11 @@ def test_the_interval_of_a_limit_that_only_high_rates_meet_stays_among_them() ->
     estimate = Estimate.of(curve.within(60).met, THROUGHPUT)
     assert 204 <= estimate.low <= estimate.value == 216
     assert Noise.of(curve.within(60).met, THROUGHPUT).standard_error < 0.2
+
+
+def test_nothing_is_interpolated_between_hosts_with_and_without_a_quota() -> None:
+    light, *others = curve_of({100: 1.0, 600: 50.0, 800: 90.0}, 1000.0).points
+    curve = Curve([light, *(each | {"soft_quota_cores": 0.2} for each in others)], 1000.0)
+    assert math.isnan(curve.at(300)[P99])
+    assert 50 < curve.at(700)[P99] < 90
+    assert (curve.within(10).met_rps, curve.within(10).crossing) == (100, None)

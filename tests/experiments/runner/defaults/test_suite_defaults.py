@@ -109,6 +109,14 @@ def test_a_rerun_keeps_its_parents_quota_if_the_machine_allows_it(
     assert [config.soft_quota_cores for config in laptop.ran] == [quota_cores]
 
 
+def test_a_rerun_of_a_rerun_gets_the_quota_that_its_parent_ran_with(laptop, tmp_path):
+    laptop.run(None, protocol="jpaxos", clients=100, repeats=1, replicas=3)
+    for replicas in (11, 3):
+        parent, laptop.folder = laptop.folder, tmp_path / f"rerun-{replicas}"
+        laptop.run(parent / store.SUITE_FILE, replicas=replicas)
+        assert [config.soft_quota_cores for config in laptop.ran] == [0.08]
+
+
 def test_compare_names_the_settings_that_repeat_a_baseline_without_these_defaults(laptop, tmp_path):
     former = {"clients": 1000, "requests_per_frame_max": 0, "soft_quota_cores": 0.0}
     before = laptop.run(None, protocol=BOTH, repeats=1, **former)
