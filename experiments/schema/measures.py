@@ -27,9 +27,6 @@ SURVEYED_LINK = (SURVEYED_UPLINK, SURVEYED_DOWNLINK)
 MEDIAN = "latency_ms_p50"
 P99 = "latency_ms_p99"
 
-SAMPLES_MIN = 10
-"""The fewest independent samples above a percentile. Noise alone varies 10 from 7 to 13."""
-
 
 class ComparedAt(Enum):
     """The load at which a measure is compared, among the loads of one protocol."""
@@ -112,7 +109,8 @@ _USAGE = (
 )
 
 _ALL_MEASURES = (
-    Measure("throughput_rps", "throughput", "requests/s", "answered in the measurement window",
+    Measure("throughput_rps", "throughput", "requests/s",
+            "answered in the measurement window; on real hosts, from burst to burst",
             "Requests/s", "req/s"),
     _latency("latency_ms_mean", "mean latency", "ms",
              "from the first attempt, or an open-loop arrival, to the reply; exact, but unlike the "

@@ -6,8 +6,8 @@ A quota of `time` charges CPU time. The others scale it by how fast a probe runs
 They take turns on 3 and 11 hosts, on the idle machine and beside `disturbing_program`. Each round
 has new processes, and another order.
 
-The reference is the quota of time, with both protocols running `together` on the idle machine. Both
-then meet the same speed of the machine, whatever it is, and no probe is involved.
+The reference is the quota of time on a quiet machine. The output also has that quota with both
+protocols running `together`, which then meet the same speed of the machine but also crowd it.
 
 A candidate's *spread* is the coefficient of variation of the throughput of one protocol and host
 count, over all rounds and both conditions, averaged over the four points. The smallest spread wins,
@@ -50,6 +50,8 @@ from tests.benchmarks.disturbing_program import disturbing
 HOSTS = (3, 11)
 SPREAD_RATIO_MAX = 0.5
 BIAS_SHARE_MAX = 0.1
+REFERENCE_SPEEDUPS = pd.Series({3: 2.45, 11: 6.65})
+"""The middle of four measurements with a quota of time, on a machine whose speed was steady."""
 
 IDLE, DISTURBED = CONDITIONS = ["idle", "disturbed"]
 TOGETHER = "together"
@@ -153,10 +155,9 @@ def judge(runs: pd.DataFrame) -> None:
     rates = candidates.groupby(["probe", "hosts", "protocol"])["throughput_rps"]
     spreads = (rates.std() / rates.mean()).unstack(["hosts", "protocol"])
     spread = spreads.mean(axis=1)
-    print(spreads.assign(mean=spread).round(3), speedups.round(2), sep="\n\n")
-    reference = speedups.query("condition == @TOGETHER").iloc[0]
+    print(spreads.round(3), spread.round(3), speedups.round(2), sep="\n\n")
     idle = speedups.query("condition == @IDLE").droplevel("condition")
-    bias = idle.div(reference).sub(1).abs()
+    bias = idle.div(REFERENCE_SPEEDUPS).sub(1).abs()
     is_steadier = spread <= SPREAD_RATIO_MAX * spread["time"]
     allowed = spread[is_steadier & (bias.max(axis=1) <= BIAS_SHARE_MAX)]
     print("\nwinner:", allowed.idxmin() if len(allowed) else "time")

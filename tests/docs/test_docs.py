@@ -131,6 +131,7 @@ def test_every_name_in_the_architecture_is_in_the_code(page: str) -> None:
     files = [each for folder in folders for each in (ROOT / folder).rglob("*.py")]
     source = "\n".join(f"{each.relative_to(ROOT)} {each.read_text()}" for each in files)
     prose = re.sub(r"^```.*?^```", "", read(page), flags=re.S | re.M)
+    prose = re.sub(r"`(pngquant|git|pip) [^`]*`", "", prose)  # The commands of other programs.
     code = " ".join(re.findall(r"`([^`*]+)`", re.sub(r"`[^`\s]*\*[^`\s]*`", "", prose)))
     assert {*re.findall(r"\w+", code)} - {*re.findall(r"\w+", source)} == set()
 

@@ -27,9 +27,9 @@ from experiments.metrics.disturbance import (
 from experiments.metrics.served_clients import STARVED_FACTOR, STARVED_SHARE_MAX
 from experiments.schema import bottleneck
 from experiments.schema.bottleneck import Cause
-from experiments.schema.measures import SAMPLES_MIN
 from experiments.schema.peak_roles import AT
 from experiments.schema.rows import are_external, runs_in
+from experiments.schema.tail_samples import SAMPLES_MIN
 from experiments.schema.validity import has_failed
 from experiments.suite.run_config import WINDOW_ERROR_MAX, RunConfig
 

@@ -25,12 +25,12 @@ from experiments.metrics.window_latency import PERCENTILES
 from experiments.model.capacity import batch_settings, can_saturate
 from experiments.schema import bottleneck
 from experiments.schema.bottleneck_names import describe_bottleneck, describe_doubt
-from experiments.schema.measures import SAMPLES_MIN
 from experiments.schema.peak_roles import AT, RATE, TRIAL, as_asked, has_rates
 from experiments.schema.points import POINT, varying
 from experiments.schema.real_hosts import on_real_hosts
 from experiments.schema.rows import Run, is_external, runs_in
 from experiments.schema.suite_order import named_by_suite
+from experiments.schema.tail_samples import SAMPLES_MIN
 from experiments.schema.validity import OTHER_HARDWARE, has_failed, is_undecided, is_valid
 from experiments.storage.placements import MISPLACED
 from experiments.suite.run_config import BIN_S, RunConfig, config_of

@@ -5,7 +5,7 @@ Everything that a plan adds to these is here. A search's trials correct a margin
 """
 
 from experiments.runner.planning.path import Waits
-from experiments.schema.measures import SAMPLES_MIN
+from experiments.schema.tail_samples import SAMPLES_MIN
 
 SPEEDUP_MIN = 1.02
 """A change counts only if it raises the throughput, or the capacity, by this factor."""

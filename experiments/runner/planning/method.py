@@ -3,7 +3,7 @@
 from typing import NamedTuple, Self
 
 from experiments.runner.planning import margins
-from experiments.schema.measures import SAMPLES_MIN
+from experiments.schema.tail_samples import SAMPLES_MIN
 from experiments.suite.definition import PERCENTILE_COLUMNS, Suite, Survey
 
 _P999 = PERCENTILE_COLUMNS["p99.9"]

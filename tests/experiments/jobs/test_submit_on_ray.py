@@ -134,8 +134,7 @@ def test_a_suite_runs_on_the_cluster_and_its_results_are_fetched(lab: Lab) -> No
     here = run_metrics(config, simulate(config).tables)
     for measure in ("throughput_rps", "completed", "latency_ms_p50", "latency_ms_p99"):
         assert runs.loc["simulated", measure] == here[measure]
-    again = lab.submit_here()
-    assert (again.exit_code, again.stdout) == (0, "tiny: all runs are finished\n")
+    assert is_finished(lab.home)
 
 
 PEAK = """
@@ -250,6 +249,8 @@ def test_results_are_fetched_from_a_head_that_has_forgotten_their_job(lab: Lab) 
     assert fetched.exit_code == 0, fetched.output
     assert list(store.read_runs(lab.home)["outcome"]) == ["ok"]
     assert is_finished(lab.home)
+    again = lab.submit_here()
+    assert (again.exit_code, again.stdout) == (0, "tiny: all runs are finished\n")
     mistyped = CliRunner().invoke(app, ["fetch", "paxoscope-000000000000", *lab._where()])
     assert (mistyped.exit_code, len(mistyped.stderr.splitlines())) == (2, 1)
 

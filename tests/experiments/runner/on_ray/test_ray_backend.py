@@ -21,7 +21,7 @@ from experiments.errors import ConnectionFailed, RunFailed, Terminated
 from experiments.metrics.run_metrics import run_metrics
 from experiments.metrics.run_result import RunResult
 from experiments.metrics.stopping_rule import StoppingRule
-from experiments.runner import sweep
+from experiments.runner import run_rows
 from experiments.runner.on_ray.machine_speed import invalidate_if_late
 from experiments.runner.on_ray.ray_backend import DOUBLINGS_MAX, RayBackend
 from experiments.runner.on_ray.ray_connection import RayConnection
@@ -440,7 +440,7 @@ def test_modelled_hosts_are_slowed_down_once_if_the_machine_keeps_them_from_thei
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, *, cores, uplink, dilations, limit
 ) -> None:
     """Three replicas share one core. The last result is valid, even if that core limited it."""
-    for module in (sweep, environment):
+    for module in (run_rows, environment):
         monkeypatch.setattr(module, "available_cores", lambda: 1)
     machine = BusyMachine(cores, uplink=uplink)
     machine.sweep(tmp_path, monkeypatch)
@@ -462,7 +462,7 @@ def test_unmodelled_hosts_are_not_slowed_down(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     machine = BusyMachine(0.5)
-    for module in (sweep, environment):
+    for module in (run_rows, environment):
         monkeypatch.setattr(module, "available_cores", lambda: 1)
     machine.sweep(tmp_path, monkeypatch, Suite(name="s", base=SHORT))
     assert machine.dilations == [1]
