@@ -382,8 +382,7 @@ _ABOUT_THE_MEASUREMENT = {
         finds=are_disturbed,
         message="Other programs used {background_cpu_share:.0%} of the CPU during {runs}, which "
         "may have lowered throughput",
-        manual_fix="Close them and repeat the command, which measures only the disturbed runs. "
-        "For a folder of an earlier release, use a new --out.",
+        manual_fix="Close them and repeat the command, which measures only the disturbed runs.",
         concerns=("throughput", "latency"),
     ),
 }

@@ -33,7 +33,7 @@ class _Length(NamedTuple):
 
 
 _QUICK_LENGTHS = {
-    REPLICAS: _Length(repeats=2, warmup_s=4.5, duration_s=5),
+    REPLICAS: _Length(repeats=2, warmup_s=2.5, duration_s=5),
     # Replies arrive a whole window at a time. On 7 hosts with 10 Mbit/s, JPaxos answers three
     # windows per second, so 16 s resolve its throughput to 2%.
     LINKS: _Length(repeats=2, warmup_s=3, duration_s=16),
@@ -51,8 +51,8 @@ _FULL_LENGTHS = {
     CRASHES: _Length(REPEATS_FOR_CONFIDENCE, warmup_s=1, duration_s=10),
 }
 
-_QUICK_WARMUPS_S = {3: 2.0, 5: 2.5, 7: 3.0, 9: 4.0}
-"""Three latencies of S-Paxos at its peak under a small quota. Fewer hosts have a lower latency."""
+_QUICK_SPAXOS_WARMUPS_S = {3: 3.0, 5: 3.5, 7: 4.0, 9: 4.5, 11: 4.5}
+"""Three latencies at the peak under a small quota, by host count. JPaxos has a lower latency."""
 
 _QUICK_CLIENTS = (100, 1000, 5000, 15_000, 20_000)
 """The loads of the client curve. The last two fill every host's window with full batches.
@@ -196,7 +196,13 @@ def _peaks_by_hosts(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
     counts = hardware.host_counts
     if quick and hardware.has_quota:
         counts = [n for n in counts if n <= PREDICTED_HOSTS or n == hardware.hosts_max]
-    warmups = {hosts: {"warmup_s": s} for hosts, s in _QUICK_WARMUPS_S.items() if quick}
+    # With the clients of 11 hosts, 3 would queue each request for longer than a warm-up.
+    cases: dict[str, dict[str, Value]] = {}
+    for hosts in counts:
+        for label, case in _at_peaks(hosts, _BATCHES_OF_CLIENTS * batch_requests).items():
+            if quick and case["protocol"] == "spaxos":
+                case["warmup_s"] = _QUICK_SPAXOS_WARMUPS_S[hosts]
+            cases[f"{label}, {hosts} hosts"] = case | {"replicas": hosts}
     return {
         "description": "peak throughput vs. hosts, with small requests",
         "base": {
@@ -214,12 +220,7 @@ def _peaks_by_hosts(hardware: Hardware, *, quick: bool) -> dict[str, Any]:
             "dissemination_batch_delay_ms": 400,
             "ack_delay_ms": 100,
         },
-        # With the clients of 11 hosts, 3 would queue each request for longer than a warm-up.
-        "cases": {
-            f"{label}, {hosts} hosts": {**case, "replicas": hosts, **warmups.get(hosts, {})}
-            for hosts in counts
-            for label, case in _at_peaks(hosts, _BATCHES_OF_CLIENTS * batch_requests).items()
-        },
+        "cases": cases,
     }
 
 
