@@ -10,7 +10,7 @@ import pandas as pd
 
 from actors.protocols.config import CPU_COSTS
 from experiments.metrics.bottlenecks.detection import LOST_QUOTA_SHARE_MAX
-from experiments.schema.bottleneck import Cause
+from experiments.schema.bottleneck import SATURATED_SHARE, Cause
 from experiments.schema.rows import Run, cell, runs_in
 
 BACKGROUND_SHARE_MAX = 0.1
@@ -19,7 +19,10 @@ BACKGROUND_SHARE_MAX = 0.1
 IDLE_BACKGROUND_SHARE = 0.05
 """What an idle machine shows: the kernel takes a few percent, and so does Ray on remote nodes."""
 
-_COLUMNS = ("background_cpu_share", "lost_quota_share", "usual_probe_ms", "limited_by", *CPU_COSTS)
+_COLUMNS = (
+    *("background_cpu_share", "machine_share", "lost_quota_share", "usual_probe_ms", "limited_by"),
+    *CPU_COSTS,
+)
 
 
 def disturbance(run: Run) -> float:
@@ -36,7 +39,9 @@ def disturbance(run: Run) -> float:
     if math.isnan(lost_share):  # No soft quota limited the hosts.
         return busy
     starved = min(lost_share / LOST_QUOTA_SHARE_MAX, background_share / IDLE_BACKGROUND_SHARE)
-    return starved if _needs_its_quota_of_work(run) else max(busy, starved)
+    if _needs_its_quota_of_work(run):
+        busy = background_share / _spare_share(run)
+    return max(busy, starved)
 
 
 def is_disturbed(run: Run) -> bool:
@@ -53,10 +58,20 @@ def are_disturbed(runs: pd.DataFrame) -> "pd.Series[bool]":
 def _needs_its_quota_of_work(run: Run) -> bool:
     """Return whether a host had work for all of a quota that does not shrink on a slow core.
 
-    Such a quota absorbs other programs' load, except for the share that the host loses. It does
-    not help a run that waits for anything else.
+    Such a quota absorbs other programs' load while the machine has room for both, except for the
+    share that the host loses. It does not help a run that waits for anything else.
     """
     if not run.get("usual_probe_ms", math.nan) > 0:
         return False
     is_starved = run["lost_quota_share"] > LOST_QUOTA_SHARE_MAX
     return is_starved or run["limited_by"] in (Cause.CPU, Cause.LAGGING_FOLLOWER)
+
+
+def _spare_share(run: Run) -> float:
+    """Return the share of the machine that other programs could use without saturating it.
+
+    On a saturated machine, clients and followers wait for cores. Batches then leave half full, so
+    a host can use up its quota and still serve far fewer requests.
+    """
+    own_share = run["machine_share"] - run["background_cpu_share"]
+    return max(IDLE_BACKGROUND_SHARE, SATURATED_SHARE - own_share)

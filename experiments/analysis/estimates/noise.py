@@ -131,14 +131,15 @@ def with_pooled_prior(points: pd.DataFrame) -> pd.DataFrame:
     """Return points that were measured alike, with a throughput prior from the other points.
 
     The assumed noise counts as one repeat among theirs. So two repeats give a narrow interval if
-    those of the other points agree too, and a wide one if they agree only by chance.
+    those of the other points agree too, and a wide one if they agree only by chance. A
+    disturbed point was not measured alike, so it neither adds to the prior nor takes it.
     """
     prior_column = _PRIOR_COLUMNS[THROUGHPUT]
     low, high = f"{THROUGHPUT}_low", f"{THROUGHPUT}_high"
-    known = points.reindex(columns=[low, high, "repeats", "precision", prior_column])
+    known = points.reindex(columns=[low, high, "repeats", "precision", "disturbance", prior_column])
     known = known.fillna({prior_column: PRIOR_SHARE, "precision": 0})
     has_spread = (known["repeats"] > 1) & (known["precision"] == 0) & (known[low] > 0)
-    pool = known[has_spread & (known[prior_column] == PRIOR_SHARE)]
+    pool = known[has_spread & (known[prior_column] == PRIOR_SHARE) & ~(known["disturbance"] > 1)]
     if len(pool) < 2:
         return points
     squares = np.array(list(map(_sum_of_squares, pool[low], pool[high], pool["repeats"])))

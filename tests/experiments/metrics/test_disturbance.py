@@ -9,10 +9,13 @@ from actors.protocols.config import CPU_COSTS
 from experiments.metrics.disturbance import are_disturbed, disturbance, is_disturbed
 
 
-def run(background_share: float, lost_share: float = math.nan, **columns: float | str):
+def run(background_share: float, lost_share=math.nan, own_share=0.3, **columns):
     conditions = {"background_cpu_share": background_share, "lost_quota_share": lost_share}
-    return dict.fromkeys(CPU_COSTS, 0.0) | conditions | columns
+    machine = {"machine_share": background_share + own_share}
+    return dict.fromkeys(CPU_COSTS, 0.0) | conditions | machine | columns
 
+
+AT_QUOTA_OF_WORK = {"usual_probe_ms": 0.1, "limited_by": "CPU"}
 
 CASES = {
     "idle": (run(0.03), False),
@@ -21,7 +24,9 @@ CASES = {
     "modelled CPU": (run(0.5, cpu_us_per_message=5.0), False),
     "quota on an idle machine": (run(0.03, 0.04), False),
     "quota of time on a busy machine": (run(0.2, 0.02, limited_by="CPU"), True),
-    "absorbed by a quota of work": (run(0.4, 0.02, usual_probe_ms=0.1, limited_by="CPU"), False),
+    "absorbed by a quota of work": (run(0.4, 0.02, **AT_QUOTA_OF_WORK), False),
+    "quota of work on a full machine": (run(0.36, 0.06, 0.62, **AT_QUOTA_OF_WORK), True),
+    "machine filled by its own quotas": (run(0.03, 0.06, 0.95, **AT_QUOTA_OF_WORK), False),
     "below a quota of work": (run(0.4, 0.0, usual_probe_ms=0.1, limited_by="clients"), True),
     "starved of a quota of work": (run(0.4, 0.2, usual_probe_ms=0.1, limited_by="machine"), True),
     "starved by other programs": (run(0.08, 0.13), True),

@@ -70,6 +70,16 @@ def test_the_best_of_four_ratios_with_pooled_priors_has_95_percent_coverage(nois
     assert np.mean([times.low <= 1 <= times.high for times in best]) >= 0.95
 
 
+def test_a_disturbed_point_does_not_widen_the_intervals_of_the_others() -> None:
+    quiet = pd.DataFrame(drawn(0, 2, noise=0.02)[:3])
+    wild = {f"{THROUGHPUT}_low": 0.4, f"{THROUGHPUT}_high": 1.0, "disturbance": 1.4}
+    with_disturbed = pd.concat([quiet, quiet[:1].assign(**wild)], ignore_index=True)
+
+    prior = "throughput_noise_share"
+    expected = with_pooled_prior(quiet)[prior].tolist()
+    assert with_pooled_prior(with_disturbed)[prior][:3].tolist() == expected
+
+
 @pytest.mark.parametrize(("few", "many"), REPEATS)
 def test_a_twofold_speedup_is_nearly_always_stated(few: int, many: int) -> None:
     assert share_called({WORSE}, drawn(0, few), drawn(1, many, median=2.0)) >= 0.98
