@@ -74,9 +74,10 @@ class NodeAgent:
         return str(folder)
 
     async def usual_probe_ms(self) -> float:
-        """Time the work probe on the hosts' kind of core. That takes a second."""
-        with ExitStack() as pinned:
-            pinned.callback(operating_system.pin_thread, operating_system.allowed_cores())
+        """Time the work probe as hosts will: on their kind of core, which is kept awake."""
+        with ExitStack() as undo:
+            undo.callback(SteadyCores().stop)
+            undo.callback(operating_system.pin_thread, operating_system.allowed_cores())
             operating_system.pin_thread(operating_system.equal_threads())
             return usual_probe_ms()
 

@@ -16,7 +16,7 @@ import msgspec
 _MESSAGES = 400
 """They take about 0.1 ms. Stored results hold this time, so never change the work."""
 
-_USUAL_SAMPLES = 100
+_USUAL_SAMPLES = 200
 _PAUSE_S = 0.01
 
 
@@ -39,9 +39,13 @@ def probe_ms() -> float:
 
 
 def usual_probe_ms(probe: Callable[[], float] = probe_ms) -> float:
-    """Return the probe's median time during a second, with pauses as between a host's steps."""
+    """Return the time that nine of ten probes stay within, with pauses as between a host's steps.
+
+    That takes two seconds. A virtual core alternates between speeds, and a median would pick either
+    by chance. The slow one is also the only one that the machine can always afford.
+    """
     times_ms = []
     for _ in range(_USUAL_SAMPLES):
         time.sleep(_PAUSE_S)
         times_ms.append(probe())
-    return statistics.median(times_ms)
+    return statistics.quantiles(times_ms, n=10)[-1]

@@ -38,6 +38,7 @@ from actors.cluster.node_actors import CoordinatorActor, NodeActor, ReplicaActor
 from actors.cluster.node_agent import NodeAgents
 from actors.cluster.placement import PlacementConfig
 from actors.runtime.soft_quota import SoftQuota
+from actors.runtime.steady_cores import SteadyCores
 from actors.runtime.work_probe import _decode, _encode, _Message, probe_ms, usual_probe_ms
 from experiments.metrics.run_result import RunResult
 from experiments.reproduction.real_hosts import suites, survey
@@ -123,7 +124,9 @@ def measure(
     rounds: int, probes: list[str], conditions: list[str], choice: Path
 ) -> Iterator[dict[str, Any]]:
     """Yield a row for each run."""
+    cores = SteadyCores()
     usual_ms = {name: usual_probe_ms(PROBES[name]) for name in {"time", *probes}}
+    cores.stop()
     print("usual times of the probes, in ms:", usual_ms)
     classes = {
         "replica": _with_candidate(ReplicaActor, choice),
