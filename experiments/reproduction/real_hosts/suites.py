@@ -51,7 +51,7 @@ _FULL_LENGTHS = {
     CRASHES: _Length(REPEATS_FOR_CONFIDENCE, warmup_s=1, duration_s=10),
 }
 
-_QUICK_SPAXOS_WARMUPS_S = {3: 3.0, 5: 3.5, 7: 4.0, 9: 4.5, 11: 4.5}
+_QUICK_SPAXOS_WARMUPS_S = {3: 3.0, 5: 3.5, 7: 4.0, 9: 5.0, 11: 5.5}
 """Three latencies at the peak under a small quota, by host count. JPaxos has a lower latency."""
 
 _QUICK_CLIENTS = (100, 1000, 5000, 15_000, 20_000)
