@@ -75,10 +75,11 @@ def throughput_by_request_size(points: pd.DataFrame, view: View = AUTOMATIC) -> 
 
 
 def _throughput_lines(x: str, title: str, points: pd.DataFrame, view: View) -> go.Figure:
-    # A suite of peaks may give each point its own clients. Its markers still form one curve.
+    # A suite of peaks may give each point its own clients and warm-up. They still form one curve.
     is_of_peaks = points["suite"].isin(SUITES_OF_PEAKS).all()
     has_own_loads = is_of_peaks and points.groupby("protocol")["clients"].nunique().max() > 1
-    layout = place_settings(points, view, x=x, pooled=["case", "clients"] if has_own_loads else [])
+    pooled = ["case", "clients", "warmup_s"] if has_own_loads else []
+    layout = place_settings(points, view, x=x, pooled=pooled)
     title = title_against(layout, x, title, "Throughput")
     notes = ["Each point's client count was chosen to saturate."] if has_own_loads else []
     return throughput_lines(title, layout, notes, has_capacity=True)

@@ -106,7 +106,7 @@ class ClaimTable(NamedTuple):
         has_ranges = any("(" in row.score["ours"] for row in self.rows)
         ranges = _RANGES if has_ranges else ""
         if any(row.mark for row in self.rows):
-            return joined(ranges, f"{_MARK} This number has a caveat. Expand the row to read it.")
+            return joined(ranges, f"A number with {_MARK} has a caveat. Expand its row to read it.")
         return joined(ranges, "Expand a row for details.")
 
 
