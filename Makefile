@@ -2,10 +2,11 @@
 
 BIN := .venv/bin
 CHECK_PYTHON := docs/start/check_python.py
+PYTHON_VERSION := $(shell cat .python-version)
 # Keep the Python of an existing .venv. Otherwise prefer the distribution's: pyenv builds Python without optimizations, so
 # requests take a third longer. If none is supported, the last one reports why.
 ifndef PYTHON
-PYTHON := $(shell for each in "$(realpath $(BIN)/python)" /usr/bin/python3 python3 python3.14 python3.13 python3.12 python3.11 python3; do \
+PYTHON := $(shell for each in "$(realpath $(BIN)/python)" /usr/bin/python3 python$(PYTHON_VERSION) python3; do \
 	"$$each" $(CHECK_PYTHON) 2> /dev/null && break; done; echo "'$$each'")
 endif
 PYTHON_OBSTACLE = $(shell reason=$$($(PYTHON) $(CHECK_PYTHON) 2>&1) || echo "$$reason")
@@ -18,10 +19,6 @@ tests = pytest -m "$(1)" --junit-xml=build/tests/$(2).xml
 VERSION_TESTS := \
 	tests/experiments/jobs/test_submit_on_ray.py::test_a_suite_runs_on_the_cluster_and_its_results_are_fetched \
 	tests/gallery/test_first_screen_is_short.py::test_the_first_screen_is_two_figures_a_table_and_at_most_40_words[protocols-across-regions]
-# Each is a version or the path of an interpreter. uv downloads a version that this machine lacks.
-OLDEST_PYTHON ?= 3.11
-NEWEST_PYTHON ?= 3.14
-
 # Runs and tests start many processes. Without bytecode, each would compile the code again.
 export PYTHONDONTWRITEBYTECODE =
 test-system test-long test-published: export PATH := $(PATH):$(abspath $(BIN))
@@ -59,17 +56,17 @@ test-versions: test-oldest test-newest ## The fast tests, a job and a page at bo
 
 # These environments ignore constraints.txt. They are built anew each time, because the newest versions change.
 define test_with
-$(BIN)/uv venv --quiet --clear --seed --python $(2) .venv/$(1)
-$(BIN)/uv pip install --quiet --python .venv/$(1) --resolution $(3) --editable '.[dev]'
+$(BIN)/uv venv --quiet --clear --seed --python $(BIN)/python .venv/$(1)
+$(BIN)/uv pip install --quiet --python .venv/$(1) --resolution $(2) --editable '.[dev]'
 .venv/$(1)/bin/$(call tests,not system,$(1)) --numprocesses=2
 .venv/$(1)/bin/pytest $(VERSION_TESTS)
 endef
 
-test-oldest: chromium .venv/ready ## The oldest Python, with the oldest direct dependencies
-	$(call test_with,oldest,$(OLDEST_PYTHON),lowest-direct)
+test-oldest: chromium .venv/ready ## The oldest direct dependencies
+	$(call test_with,oldest,lowest-direct)
 
-test-newest: chromium .venv/ready ## The newest Python, with the newest dependencies
-	$(call test_with,newest,$(NEWEST_PYTHON),highest)
+test-newest: chromium .venv/ready ## The newest dependencies
+	$(call test_with,newest,highest)
 
 # `flaky` marks the Ray, test bed and browser tests, which coverage would slow too much.
 coverage: .venv/ready ## Which lines and branches the tests without Ray and browser reach

@@ -348,24 +348,15 @@ def idle_loops(cores: Collection[int], cgroup: Path | None = None) -> Iterator[l
 class TimerFile:
     """A file that becomes readable at a time of `time.monotonic`. Raises OSError off Linux."""
 
-    _ABSOLUTE = 1  # TFD_TIMER_ABSTIME
-
     def __init__(self) -> None:
-        import ctypes  # noqa: PLC0415 - browsers lack it.
-
-        # `os` has these functions only from Python 3.13 on. They never block, so keep the GIL.
-        self._libc = ctypes.PyDLL(None)
-        create = getattr(self._libc, "timerfd_create", None)
-        self.descriptor: int = create(time.CLOCK_MONOTONIC, os.O_CLOEXEC) if create else -1
-        if self.descriptor < 0:
+        if not hasattr(os, "timerfd_create"):
             raise OSError("no timer file is available")
+        self.descriptor = os.timerfd_create(time.CLOCK_MONOTONIC)
 
     def set(self, at_s: float | None) -> None:
         """Make the file unreadable until a time, or for ever."""
         at_ns = 0 if at_s is None else max(1, math.ceil(at_s * 1e9))
-        once = struct.pack("4l", 0, 0, *divmod(at_ns, 10**9))
-        status = self._libc.timerfd_settime(self.descriptor, self._ABSOLUTE, once, None)
-        assert status == 0, at_s
+        os.timerfd_settime_ns(self.descriptor, flags=os.TFD_TIMER_ABSTIME, initial=at_ns)
 
     def close(self) -> None:
         """Close the file."""

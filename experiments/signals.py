@@ -12,11 +12,9 @@ from collections.abc import Callable, Coroutine, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import AbstractContextManager, contextmanager
 from types import FrameType
-from typing import Any, NoReturn, TypeVar
+from typing import Any, NoReturn
 
 from experiments.errors import ConnectionFailed, Interrupted, Terminated
-
-T = TypeVar("T")
 
 _Handler = Callable[[int, FrameType | None], Any] | int | None
 
@@ -92,7 +90,7 @@ def with_hint(hint: Callable[[], str]) -> Iterator[None]:
         raise OSError(error.errno, f"{reason}; {hint()}", error.filename) from error
 
 
-def run_async(work: Coroutine[Any, Any, T]) -> T:
+def run_async[T](work: Coroutine[Any, Any, T]) -> T:
     """Run a coroutine in an event loop of its own, also in a notebook, which has one already.
 
     Signals cancel it, so that it can clean up. Then they raise their exceptions.

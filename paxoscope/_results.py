@@ -170,7 +170,7 @@ class Results:
             sweep, sweep.table(subject, measure), by_load=by_load, percentile=percentile
         )
 
-    def with_baseline(self, baseline: "Results") -> "Results":
+    def with_baseline(self, baseline: Results) -> Results:
         """Return these results and a baseline as one sweep, which also varies the `folder`.
 
         Figures overlay the baseline in paler lines, and `vs_first` of `table` is the ratio to it.

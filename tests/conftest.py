@@ -89,7 +89,7 @@ def pytest_runtest_call(item: pytest.Item) -> Iterator[None]:
     """
     try:
         return (yield)
-    except (Exception, pytest.fail.Exception):
+    except Exception, pytest.fail.Exception:
         folder = getattr(item, "funcargs", {}).get("tmp_path")
         is_intended = item.get_closest_marker("provokes_violation")
         if folder and item.get_closest_marker("flaky") and not is_intended:
@@ -117,7 +117,7 @@ def pytest_sessionfinish() -> None:
 
 
 @pytest.fixture(scope="session")
-def live() -> "Iterator[RayBackend]":
+def live() -> Iterator[RayBackend]:
     """Return a backend on a local Ray that runs until the last test has ended."""
     from experiments.runner.on_ray.ray_backend import (
         RayBackend,  # Imports Ray, which takes seconds.
@@ -130,7 +130,7 @@ def live() -> "Iterator[RayBackend]":
 
 
 @pytest.fixture(scope="module")
-def browser() -> "Browser":
+def browser() -> Browser:
     """Return Debian's Chromium. Skip the test if it is not installed."""
     from tests.dashboards.app.browsing import CHROMIUM, chromium  # Imports Dash.
 

@@ -108,7 +108,7 @@ def test_a_mistake_in_a_protocol_is_reported_before_it_runs(
 @pytest.mark.long
 @pytest.mark.alone  # On busy cores, its actors can be late even with 80-fold time dilation.
 def test_the_example_runs_on_ray_without_a_computed_capacity(
-    tmp_path: Path, live: "RayBackend"
+    tmp_path: Path, live: RayBackend
 ) -> None:
     """Here it is part of Paxoscope, because the nodes of a cluster lack the current folder."""
     import ray  # Takes seconds.

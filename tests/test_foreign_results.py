@@ -197,7 +197,7 @@ def test_pages_and_downloads(root: Path, name: str) -> None:
 
 
 @pytest.mark.long
-def test_pages_with_their_callbacks_in_a_browser(theirs: Path, browser: "Browser") -> None:
+def test_pages_with_their_callbacks_in_a_browser(theirs: Path, browser: Browser) -> None:
     from tests.dashboards.app.browsing import open_site
 
     with open_site(browser, theirs) as site:

@@ -23,7 +23,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version-file: .python-version
       - run: make test PYTHON="$(command -v python)"
       # Only root can install the packages that these tests need, and start test beds.
       - run: sudo make test-system PYTHON="$(command -v python)"

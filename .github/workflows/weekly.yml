@@ -23,7 +23,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version-file: .python-version
       # Only root can install the browser.
       - run: sudo make ${{ matrix.goal }} PYTHON="$(command -v python)"
 
@@ -40,6 +40,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version-file: .python-version
       # Only root can install the packages that tests need, and start test beds.
       - run: sudo make ${{ matrix.goal }} PYTHON="$(command -v python)"

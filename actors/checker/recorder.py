@@ -59,7 +59,7 @@ class Recorder:
 
     # --- Clients ---
 
-    def clients(self, client_actor: int) -> "RecordedClients":
+    def clients(self, client_actor: int) -> RecordedClients:
         """Create the clients of a client actor."""
         return RecordedClients(client_actor, self._config, self)
 
@@ -216,5 +216,5 @@ def _rows(batch: bytes) -> Iterator[tuple[Request, bytes]]:
         yield request_of(batch[HEADER_BYTES:]), batch[HEADER_BYTES + REQUEST_HEADER_BYTES :]
         return
     rows = RequestBatch.decode(batch)
-    requests = map(Request, rows.clients.tolist(), rows.sequences.tolist())
+    requests = map(Request, rows.clients.tolist(), rows.sequences.tolist(), strict=True)
     yield from zip(requests, rows.payloads.values(), strict=True)

@@ -61,7 +61,7 @@ class TaggedWorkload:
 
     def commands(self, clients: U32s, sequences: U32s) -> ByteStringArray:
         """Return the tagged command of each (client, sequence)."""
-        requests = [*map(Request, clients.tolist(), sequences.tolist())]
+        requests = [*map(Request, clients.tolist(), sequences.tolist(), strict=True)]
         if missing := [request for request in requests if request not in self._drawn]:
             self._draw(missing)
         return ByteStringArray.from_bytes_list([self._drawn[request] for request in requests])

@@ -7,14 +7,12 @@ protocol whose replicas have diverged often stalls too, and then the stall is on
 from collections.abc import Callable, Iterable, Iterator
 from enum import IntEnum
 from functools import wraps
-from typing import NamedTuple, ParamSpec, Self
+from typing import NamedTuple, Self
 
 from actors.protocols.types import ReplicaId
 
 SHOWN_BYTES = 24
 """How much of a command, a reply or a state a violation shows."""
-
-_P = ParamSpec("_P")
 
 
 class Severity(IntEnum):
@@ -80,12 +78,12 @@ def worst_first(violations: Iterable[str]) -> list[str]:
     return sorted(violations, key=severity)
 
 
-def checker(rule: Callable[_P, Iterator[str]]) -> Callable[_P, list[str]]:
+def checker[**P](rule: Callable[P, Iterator[str]]) -> Callable[P, list[str]]:
     """Turn a generator of violations into a function that lists them, each after its name."""
     name = rule.__name__.replace("_", " ")
 
     @wraps(rule)
-    def check(*arguments: _P.args, **options: _P.kwargs) -> list[str]:
+    def check(*arguments: P.args, **options: P.kwargs) -> list[str]:
         return [
             Violation(f"{name}: {what}", proof_of(what)) for what in rule(*arguments, **options)
         ]

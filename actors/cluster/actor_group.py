@@ -26,7 +26,7 @@ from actors.cluster.errors import ClusterError
 from actors.cluster.ray_client import answer_of
 from actors.cluster.run_actors import RunActor
 from actors.protocols.types import NodeId, Role, format_error
-from actors.transport.remote_methods import ActorMethod, P, T, start_call
+from actors.transport.remote_methods import ActorMethod, start_call
 from actors.transport.transport import TransportAddress
 
 CALL_TIMEOUT_S = 30.0
@@ -83,7 +83,7 @@ class ActorGroup:
             if not isinstance(failures.exceptions[0], ActorRemoved):
                 raise failures.exceptions[0] from None
 
-    def spawn(
+    def spawn[**P](
         self, work: Callable[P, Coroutine[Any, Any, None]], *args: P.args, **kwargs: P.kwargs
     ) -> asyncio.Task[None]:
         """Run a coroutine function in the background, until `run_supervised` ends at the latest."""
@@ -120,7 +120,7 @@ class ActorGroup:
 
     # --- Calls ---
 
-    async def call_all(
+    async def call_all[**P, T](
         self,
         addresses: Iterable[NodeId],
         method: ActorMethod[P, T],
@@ -134,7 +134,7 @@ class ActorGroup:
         """
         return await self.call_all_within(0.0, addresses, method, *args, **kwargs)
 
-    async def call_all_within(
+    async def call_all_within[**P, T](
         self,
         work_s: float,
         addresses: Iterable[NodeId],
@@ -176,7 +176,7 @@ class ActorGroup:
         reasons = [reason, *filter(None, problems)]
         return f"{', '.join(map(str, silent))}: {'; '.join(reasons)}"
 
-    async def call(
+    async def call[**P, T](
         self, address: NodeId, method: ActorMethod[P, T], *args: P.args, **kwargs: P.kwargs
     ) -> T:
         """Call one actor and return its answer. Raise ClusterError if it fails, or ActorRemoved."""
@@ -186,7 +186,7 @@ class ActorGroup:
             await asyncio.sleep(NODE_LOSS_S)  # If its node is lost, `watch` raises the reason.
             raise ClusterError(f"{address} cannot be reached") from error
 
-    async def _call(
+    async def _call[**P, T](
         self, address: NodeId, method: ActorMethod[P, T], *args: P.args, **kwargs: P.kwargs
     ) -> T:
         """Call one actor as `call` does, but leave ActorUnavailableError to the caller."""

@@ -49,7 +49,7 @@ class ActorKind(NamedTuple):
     max_concurrency: int
 
     @classmethod
-    def of(cls, actor_class: Any, ray_node: str, sweep: str, part: str, peers: int) -> "ActorKind":
+    def of(cls, actor_class: Any, ray_node: str, sweep: str, part: str, peers: int) -> ActorKind:
         """Return the kind of an actor with `peers` peers, whose calls may never end."""
         # In steps, so that runs with different numbers of hosts can share actors.
         steps = 2 + CALLS_PER_PEER * peers // SPARE_CONCURRENCY

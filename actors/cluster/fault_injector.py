@@ -32,7 +32,7 @@ from actors.protocols.config import Config
 from actors.protocols.speeds import Slowdown
 from actors.protocols.types import NodeId
 from actors.systems.registry import find_protocol
-from actors.transport.remote_methods import ActorMethod, P, T
+from actors.transport.remote_methods import ActorMethod
 from actors.transport.transport import DROP
 
 
@@ -245,7 +245,7 @@ class FaultInjector(Injector[Awaitable[bool]]):
         await self.slow_hosts.announce(hosts)  # So that none waits for frames lost in a cut.
         return is_running
 
-    async def _call_running(
+    async def _call_running[**P, T](
         self,
         addresses: Iterable[NodeId],
         method: ActorMethod[P, T],

@@ -2,12 +2,10 @@
 
 import math
 from collections.abc import Collection, Mapping
-from typing import NamedTuple, Self, TypeVar
+from typing import NamedTuple, Self
 
 from actors import operating_system
 from actors.runtime.cores import cpu_quota, has_cgroup_quota
-
-Key = TypeVar("Key")
 
 
 class Node(NamedTuple):
@@ -53,7 +51,7 @@ def this_node() -> Node:
     )
 
 
-def client_nodes(
+def client_nodes[Key](
     spare_cores: Mapping[Key, float], with_hosts: Collection[Key], needed_cores: float
 ) -> frozenset[Key]:
     """Return the nodes for clients: those without hosts if they suffice, or else all with room.

@@ -138,7 +138,7 @@ class LinkProbe:
             while ready.get_map() and not changes.is_measured(time_s):
                 socket_bytes += _move_bytes(ready, POLL_S)
                 changes.poll()
-            taken_s, busy_s = map(operator.sub, totals(), before)
+            taken_s, busy_s = map(operator.sub, totals(), before, strict=True)
         return Transfer(8e-6 * changes.rate_per_s, 8e-6 * socket_bytes / taken_s, busy_s / taken_s)
 
 

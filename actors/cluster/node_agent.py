@@ -33,7 +33,7 @@ from actors.runtime.shared_numbers import BUDGET_SUFFIX
 from actors.runtime.soft_quota import lift_quotas
 from actors.runtime.steady_cores import CoreConditions, SteadyCores
 from actors.runtime.work_probe import usual_probe_ms
-from actors.transport.remote_methods import ActorMethod, P, T, start_call
+from actors.transport.remote_methods import ActorMethod, start_call
 
 PREFIX = "paxoscope-node-agent-"
 """How the directories of agents are named. No others may be removed."""
@@ -144,7 +144,7 @@ class NodeAgents:
         self._usual_speed = usual_speed or UsualSpeed()
         self._actors: dict[str, Any] = {}  # Ray types its handles as Any.
 
-    async def call(
+    async def call[**P, T](
         self, node: str, method: ActorMethod[P, T], *args: P.args, **kwargs: P.kwargs
     ) -> T:
         """Call the agent of a node and return its answer; raise ClusterError if it has died."""
@@ -162,7 +162,7 @@ class NodeAgents:
         time_on = partial(self.call, method=NodeAgent.usual_probe_ms)
         return await self._usual_speed.measure(nodes, time_on)
 
-    def call_nowait(
+    def call_nowait[**P, T](
         self, node: str, method: ActorMethod[P, T], *args: P.args, **kwargs: P.kwargs
     ) -> None:
         """Call an agent, if it is running, without waiting for it."""

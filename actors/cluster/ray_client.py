@@ -9,12 +9,10 @@ from collections.abc import Callable
 from concurrent.futures import Future
 from contextlib import suppress
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 import ray
 from ray.util.client import ray as client
-
-T = TypeVar("T")
 
 
 def is_connected() -> bool:
@@ -29,7 +27,7 @@ def stays_connected() -> bool:
     return is_connected()
 
 
-async def answer_of(call: "ray.ObjectRef[T]") -> T:
+async def answer_of[T](call: ray.ObjectRef[T]) -> T:
     """Wait for a call to an actor, and return its answer. The waiting may be cancelled."""
     if not is_connected():
         return await call
@@ -40,7 +38,7 @@ async def answer_of(call: "ray.ObjectRef[T]") -> T:
     return await asyncio.wrap_future(copy)
 
 
-def call_on_cluster(function: Callable[[], T]) -> T:
+def call_on_cluster[T](function: Callable[[], T]) -> T:
     """Call a function that needs Ray's control plane, which a Ray client cannot reach itself."""
     if not is_connected():
         return function()

@@ -11,7 +11,6 @@ without a leader, such faults hit replica 0.
 from abc import ABC, abstractmethod
 from collections.abc import Awaitable
 from functools import partial
-from typing import Generic, TypeVar
 
 from actors.faults.schedule import BY_TRANSFER, SKIPPED, Action, EventRow, ScheduledFault, Target
 from actors.protocols.config import Config
@@ -19,11 +18,10 @@ from actors.protocols.registry import Protocol
 from actors.protocols.speeds import Slowdown
 from actors.protocols.types import NodeId, ReplicaId, View
 
-Hit = TypeVar("Hit", bound=bool | Awaitable[bool])
 """Whether a fault has changed anything: a bool in the simulator, and an awaitable one on Ray."""
 
 
-class Injector(ABC, Generic[Hit]):
+class Injector[Hit: bool | Awaitable[bool]](ABC):
     """Appends faults and their consequences to `events`. Subclasses wait until faults are due."""
 
     def __init__(self, config: Config, protocol: Protocol, events: list[EventRow]) -> None:

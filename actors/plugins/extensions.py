@@ -23,12 +23,10 @@ from importlib.abc import InspectLoader
 from importlib.machinery import ModuleSpec
 from pathlib import Path
 from types import ModuleType
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from actors.notation.spelling import did_you_mean, find_name
 from actors.plugins.user_code import digest_module, find_in_current_folder
-
-Kind = TypeVar("Kind")
 
 _may_import = ContextVar("may_import", default=False)
 
@@ -47,7 +45,7 @@ def importing_users_code() -> Iterator[None]:
         _may_import.reset(token)
 
 
-class Extensions(Generic[Kind]):
+class Extensions[Kind]:
     """All extensions of one kind, such as all services.
 
     A module defines an extension as a global named `attribute`, such as `SERVICE`. The built-in

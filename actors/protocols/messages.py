@@ -4,8 +4,6 @@ All messages are encoded with msgpack, as an array that starts with `tag`. `valu
 replicated log. `requests` and `replies` are encoded `RequestBatch`es.
 """
 
-from typing import Generic, TypeVar
-
 import msgspec
 
 from actors.protocols.types import Instance, ReplicaId, Term, View
@@ -355,10 +353,8 @@ class Redirect(Message, frozen=True, tag=12):
 
 # --- Groups -------------------------------------------------------------------------------------
 
-Inner = TypeVar("Inner", bound=Message)
 
-
-class InGroup(Message, Generic[Inner], frozen=True, tag=-1):
+class InGroup[Inner: Message](Message, frozen=True, tag=-1):
     """A `message` of one of several groups. The replicas that it names are members of the group."""
 
     group: int

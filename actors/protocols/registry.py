@@ -10,7 +10,7 @@ which the highest possible throughput is computed without a run. `order` helps t
 
 import math
 from collections.abc import Callable, Mapping, Sequence
-from typing import NamedTuple, TypeVar, get_args
+from typing import NamedTuple, get_args
 from typing import Protocol as TypingProtocol
 
 import msgspec
@@ -239,10 +239,7 @@ class Protocol(NamedTuple):
         return "coordinator" if self.coordinator else "replica"
 
 
-Options = TypeVar("Options", bound=msgspec.Struct)
-
-
-def parse_options(text: str, options: type[Options]) -> Options:
+def parse_options[Options: msgspec.Struct](text: str, options: type[Options]) -> Options:
     """Return a protocol's own options, parsed from the setting `protocol_options`.
 
     Args:

@@ -88,12 +88,12 @@ class ByteStringArray:
         self.buffer = flat
 
     @classmethod
-    def from_matrix(cls, matrix: Bytes) -> "ByteStringArray":
+    def from_matrix(cls, matrix: Bytes) -> ByteStringArray:
         """Create strings of equal size from a matrix of shape (count, size)."""
         return cls(matrix.shape[0], matrix.shape[1], None, np.ascontiguousarray(matrix).reshape(-1))
 
     @classmethod
-    def from_bytes_list(cls, values: Sequence[bytes]) -> "ByteStringArray":
+    def from_bytes_list(cls, values: Sequence[bytes]) -> ByteStringArray:
         """Create an array from single byte strings. Too slow for the hot path."""
         flat = np.frombuffer(b"".join(values), np.uint8)
         lengths = {len(value) for value in values}
@@ -143,7 +143,7 @@ class ByteStringArray:
         # Zero what belongs to the next string.
         return leading_bytes * (np.arange(size) < lengths[:, None])
 
-    def slice(self, start: int, stop: int) -> "ByteStringArray":
+    def slice(self, start: int, stop: int) -> ByteStringArray:
         """Return the strings in [start, stop) without copying them."""
         if self.sizes is None:
             flat = self.buffer[start * self.size : stop * self.size]
@@ -153,7 +153,7 @@ class ByteStringArray:
         end = None if stop == self.count else first + int(sizes.sum())  # The rest may be long.
         return ByteStringArray(stop - start, VARIABLE_SIZE, sizes, self.buffer[first:end])
 
-    def select(self, rows: Rows) -> "ByteStringArray":
+    def select(self, rows: Rows) -> ByteStringArray:
         """Return a copy of the chosen strings, by index or by mask."""
         if self.sizes is None:
             return ByteStringArray.from_matrix(self.matrix[rows])
@@ -169,7 +169,7 @@ class ByteStringArray:
         )
 
     @staticmethod
-    def concatenate(parts: Sequence["ByteStringArray"]) -> "ByteStringArray":
+    def concatenate(parts: Sequence[ByteStringArray]) -> ByteStringArray:
         """Join arrays."""
         count = sum(part.count for part in parts)
         flat = np.concatenate([part.buffer for part in parts])
@@ -221,7 +221,7 @@ class RequestBatch:
         return head + flat.data
 
     @classmethod
-    def decode(cls, buffer: bytes) -> "RequestBatch":
+    def decode(cls, buffer: bytes) -> RequestBatch:
         """Decode a buffer without copying it.
 
         Raises RemoteProtocolError if its length is wrong.
@@ -283,7 +283,7 @@ class RequestBatch:
             raise RemoteProtocolError(f"a client id is above {clients_max - 1}")
 
     @classmethod
-    def decode_many(cls, buffers: Sequence[bytes]) -> "RequestBatch":
+    def decode_many(cls, buffers: Sequence[bytes]) -> RequestBatch:
         """Decode several buffers as one batch. Fast for single requests.
 
         Raises RemoteProtocolError as `decode` does.
@@ -303,7 +303,7 @@ class RequestBatch:
         return cls.join([cls.decode(buffer) for buffer in buffers])
 
     @classmethod
-    def _from_single_rows(cls, matrix: Bytes) -> "RequestBatch":
+    def _from_single_rows(cls, matrix: Bytes) -> RequestBatch:
         """Decode a matrix in which each row is an encoded batch of one request."""
         numbers = np.ascontiguousarray(
             matrix[:, HEADER_BYTES : HEADER_BYTES + REQUEST_HEADER_BYTES]
@@ -313,22 +313,22 @@ class RequestBatch:
             np.ascontiguousarray(numbers[:, 0]), np.ascontiguousarray(numbers[:, 1]), payloads
         )
 
-    def slice(self, start: int, stop: int) -> "RequestBatch":
+    def slice(self, start: int, stop: int) -> RequestBatch:
         """Return the rows in [start, stop) without copying them."""
         return RequestBatch(
             self.clients[start:stop], self.sequences[start:stop], self.payloads.slice(start, stop)
         )
 
-    def take(self, rows: Rows) -> "RequestBatch":
+    def take(self, rows: Rows) -> RequestBatch:
         """Return a copy of the chosen rows, by index or by mask."""
         return RequestBatch(self.clients[rows], self.sequences[rows], self.payloads.select(rows))
 
-    def without_payloads(self) -> "RequestBatch":
+    def without_payloads(self) -> RequestBatch:
         """Return the same rows with empty payloads."""
         empty = ByteStringArray(self.count, 0, None, np.empty(0, np.uint8))
         return RequestBatch(self.clients, self.sequences, empty)
 
-    def with_sizes(self) -> "RequestBatch":
+    def with_sizes(self) -> RequestBatch:
         """Return the same rows, encoded as if their payloads differed in size."""
         sizes, flat = self.payloads.lengths, self.payloads.buffer
         payloads = ByteStringArray(self.count, VARIABLE_SIZE, sizes, flat)
@@ -338,7 +338,7 @@ class RequestBatch:
         """Return `without_payloads().encode()`. A tracer marks this in place of many frames."""
         return HEADER.pack(self.count, 0) + self.clients.tobytes() + self.sequences.tobytes()
 
-    def where(self, mask: NDArray[np.bool_]) -> "RequestBatch":
+    def where(self, mask: NDArray[np.bool_]) -> RequestBatch:
         """Return the rows for which `mask` is true. If all are, return this batch itself."""
         return self if mask.all() else self.take(mask)
 
@@ -369,7 +369,7 @@ class RequestBatch:
         return (flat[start : start + length] for start in range(0, len(flat), length))
 
     @staticmethod
-    def concatenate(parts: Sequence["RequestBatch"]) -> "RequestBatch":
+    def concatenate(parts: Sequence[RequestBatch]) -> RequestBatch:
         """Join at least one batch. Several are copied into new, writable arrays."""
         if len(parts) == 1:
             return parts[0]
@@ -380,7 +380,7 @@ class RequestBatch:
         )
 
     @staticmethod
-    def join(parts: Sequence["RequestBatch"]) -> "RequestBatch":
+    def join(parts: Sequence[RequestBatch]) -> RequestBatch:
         """Like `concatenate`, but large batches become read-only views of their encoding.
 
         That saves `encode` a copy.
@@ -398,7 +398,7 @@ class RequestBatch:
         head = HEADER.pack(sum(map(len, parts)), size) + np.concatenate(numbers).tobytes()
         return RequestBatch.decode(b"".join([head, *(each.data for each in buffers)]))
 
-    def split(self, rows: int) -> tuple["RequestBatch", "RequestBatch"]:
+    def split(self, rows: int) -> tuple[RequestBatch, RequestBatch]:
         """Return the first `rows` rows and the rest, without copying them."""
         if rows == self.count:
             return self, EMPTY

@@ -34,7 +34,7 @@ class Speeds(NamedTuple):
     """In both directions."""
     disk: float = 1.0
 
-    def lags(self, other: "Speeds") -> bool:
+    def lags(self, other: Speeds) -> bool:
         """Return whether any resource is slower than the other's."""
         return any(own < others for own, others in zip(self, other, strict=True))
 
@@ -52,7 +52,7 @@ class Slowdown(NamedTuple):
     percent: float
 
     @classmethod
-    def parse(cls, resource: str, share: str, percent_max: int = 100) -> "Slowdown":
+    def parse(cls, resource: str, share: str, percent_max: int = 100) -> Slowdown:
         """Return the slowdown of one of `RESOURCES` to a `SHARE`; raise ValueError."""
         percent = float(parse_number(share.removesuffix("%").strip(), ""))
         if not PERCENT_MIN <= percent <= percent_max:

@@ -127,11 +127,11 @@ def encode(commands: Commands) -> ByteStringArray:
 
     # A value is all zeros but for its first byte, which is the lowest two bits of the draw. In a
     # scan, that byte is the number of keys.
-    rows = written_bytes.nonzero()
+    (rows,) = written_bytes.nonzero()
     first_bytes = np.where(is_scan, 1 + draws % np.uint64(SCANNED_KEYS_MAX), draws & np.uint64(3))
     buffer[(ends - written_bytes)[rows]] = first_bytes[rows]
     if numbers is not None:
-        rows = HAS_VALUE[operations].nonzero()
+        (rows,) = HAS_VALUE[operations].nonzero()
         # A view in which a 64-bit number begins at each byte, to write numbers at any position.
         windows: Hashes = np.ndarray(max(0, len(buffer) - NUMBER_BYTES + 1), "<u8", buffer, 0, (1,))
         windows[(ends - written_bytes)[rows]] = numbers[rows]

@@ -83,7 +83,7 @@ class DrawnWorkload(ABC):
         outcomes: Bytes = is_after_loading * (np.uint8(1) + is_read + is_missed)
         return outcomes
 
-    def read_back(self) -> "DrawnWorkload":
+    def read_back(self) -> DrawnWorkload:
         """Return the workload in which each (client, sequence) reads the key that it has here."""
         return _ReadBack(self)
 

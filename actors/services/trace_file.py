@@ -39,7 +39,7 @@ class Trace(NamedTuple):
     """Numbers from 0; equal keys have equal numbers."""
     value_bytes: U32s
 
-    def take(self, rows: slice | NDArray[np.uint64]) -> "Trace":
+    def take(self, rows: slice | NDArray[np.uint64]) -> Trace:
         """Return some rows. They are a copy unless `rows` is a slice."""
         return Trace(self.operations[rows], self.keys[rows], self.value_bytes[rows])
 

@@ -81,7 +81,7 @@ def _in_utf_8(path: str, encoding: str) -> Iterator[str]:
         yield copy.name
 
 
-def _blocks(path: str, layout: "_Layout") -> Iterator[Block]:
+def _blocks(path: str, layout: _Layout) -> Iterator[Block]:
     reader = open_csv(
         path,
         ReadOptions(column_names=layout.columns, skip_rows=layout.header_line),

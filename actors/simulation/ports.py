@@ -19,7 +19,7 @@ _OTHER_ROLES: Mapping[Role, Role] = {"replica": "coordinator", "coordinator": "r
 class Bundle(msgspec.Struct, frozen=True):
     """Messages in flight from one process to another. With none, it ends the connection."""
 
-    port: "Port"
+    port: Port
     """The port of the sender."""
     receiver: Process
     receiver_incarnation: int

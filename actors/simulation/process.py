@@ -31,7 +31,7 @@ DrainObserver = Callable[[Sequence[Effect], WriteState], None]
 class Delivery(NamedTuple):
     """A message that has reached its receiver, but must wait."""
 
-    receiver: "Process"
+    receiver: Process
     incarnation: int
     """The incarnation of the receiver when the message was sent."""
     sender: NodeId
@@ -49,7 +49,7 @@ class Process:
     incarnation: int = 0
     """Number of crashes so far."""
     disk: Disk = field(default_factory=Disk)
-    routes: "dict[NodeId, tuple[Process, NetworkPath | None]]" = field(default_factory=dict)
+    routes: dict[NodeId, tuple[Process, NetworkPath | None]] = field(default_factory=dict)
     """Receivers and paths to them, added when a message is first sent there.
 
     There is no path between the nodes of one host, because it has no faults and no delay.

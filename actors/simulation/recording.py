@@ -258,7 +258,9 @@ def _slots_from_show_slot(
         # A replica may skip a long range at once, of which a picture shows only the end.
         for instance in range(max(first, decided - 4 * SLOTS_AHEAD), decided + SLOTS_AHEAD):
             slot = replica.show_slot(instance)
-            if not (isinstance(slot, Slot) and all(map(isinstance, slot, _SLOT_TYPES))):
+            if not (
+                isinstance(slot, Slot) and all(map(isinstance, slot, _SLOT_TYPES, strict=True))
+            ):
                 expected = "a Slot whose value is bytes, and whose other fields are integers"
                 raise TypeError(f"show_slot must return {expected}, not {slot!r:.60}")
             yield instance, slot

@@ -111,7 +111,7 @@ async def leads(_: Deployment, host: Host) -> int | None:
     return status[6] if leader_id == member_id else None  # raftTerm
 
 
-async def connect(deployment: Deployment, host: Host) -> "Client":
+async def connect(deployment: Deployment, host: Host) -> Client:
     """Return a client, if the member answers. The clients of a process share a TCP connection."""
     await _call(host, "Maintenance/Status", b"")
     return Client(host, deployment.options.serializable)

@@ -175,7 +175,7 @@ class JavaPaxos(NamedTuple):
             str(host.number),
         ]
 
-    async def connect(self, deployment: Deployment, host: Host) -> "Client":
+    async def connect(self, deployment: Deployment, host: Host) -> Client:
         """Return a client with a new id."""
         reader, writer = await asyncio.open_connection(host.ip, host.client_port)
         try:

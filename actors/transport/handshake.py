@@ -18,7 +18,7 @@ Errors never contain data of the other side, because they are logged.
 import hmac
 import secrets
 from collections.abc import Container, Generator
-from typing import Annotated, Literal, TypeVar
+from typing import Annotated, Literal
 
 import msgspec
 from msgspec import Meta
@@ -38,7 +38,6 @@ Side = Generator[bytes, bytes | memoryview, tuple[NodeId, bytes]]
 """One side of a handshake, as described above."""
 
 _Nonce = Annotated[bytes, Meta(min_length=NONCE_BYTES, max_length=NONCE_BYTES)]
-_Content = TypeVar("_Content")
 
 _HELLO_DECODER = Decoder(tuple[int, Role, int, _Nonce])
 """Version of the dialler, its role and number, and a nonce."""
@@ -86,8 +85,8 @@ def _check_proof(proof: bytes | memoryview, expected: bytes) -> None:
         raise RemoteProtocolError("wrong proof")
 
 
-def _decode(decoder: Decoder[_Content], body: bytes | memoryview) -> _Content:
+def _decode[Content](decoder: Decoder[Content], body: bytes | memoryview) -> Content:
     try:
         return decoder.decode(body)
-    except (msgspec.DecodeError, UnicodeDecodeError, RecursionError):
+    except msgspec.DecodeError, UnicodeDecodeError, RecursionError:
         raise RemoteProtocolError("malformed handshake") from None

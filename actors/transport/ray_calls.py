@@ -32,7 +32,7 @@ CALLS_PER_PEER = 3
 class PeerActor:
     """The methods that peers call on the actor of a `TransportAddress`."""
 
-    _calls: "RayTransport"
+    _calls: RayTransport
 
     async def accept_connection(self, number: int, actor: Any) -> None:
         """Accept a connection of a peer that sends messages as calls of Ray actors."""

@@ -1,20 +1,17 @@
 """Calls the methods of Ray actors so that mypy checks them, although Ray types handles as Any."""
 
 from collections.abc import Awaitable, Callable
-from typing import Any, Concatenate, ParamSpec, TypeVar, cast
+from typing import Any, Concatenate, cast
 
 import ray
 
-P = ParamSpec("P")
-T = TypeVar("T")
-
-ActorMethod = Callable[Concatenate[Any, P], Awaitable[T]]
+type ActorMethod[**P, T] = Callable[Concatenate[Any, P], Awaitable[T]]
 """An async method of an actor's plain class, such as `ReplicaActor.read_back`."""
 
 
-def start_call(
+def start_call[**P, T](
     handle: Any, method: ActorMethod[P, T], *args: P.args, **kwargs: P.kwargs
-) -> "ray.ObjectRef[T]":
+) -> ray.ObjectRef[T]:
     """Do `handle.method.remote(...)`, so that mypy checks the arguments and the result.
 
     The actor runs its own method of that name, which may be an override.
@@ -23,6 +20,6 @@ def start_call(
     return call
 
 
-def unrecorded(method: ActorMethod[P, T]) -> ActorMethod[P, T]:
+def unrecorded[**P, T](method: ActorMethod[P, T]) -> ActorMethod[P, T]:
     """Keep Ray from recording each call of a method for its dashboard, which is a load itself."""
     return cast(ActorMethod[P, T], ray.method(enable_task_events=False)(method))

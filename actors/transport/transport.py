@@ -190,7 +190,7 @@ class Transport:
                     raise
         raise ports.no_free_port(host, allowed)
 
-    def _accept(self) -> "_Connection":
+    def _accept(self) -> _Connection:
         return _Connection(self, handshake.accept(self._listener, self.secret, self.peers))
 
     async def close(self) -> None:
@@ -336,7 +336,7 @@ class Transport:
 
     # --- Calls of connections ------------------------------------------------------------------
 
-    def on_authenticated(self, connection: "_Connection", peer: NodeId) -> None:
+    def on_authenticated(self, connection: _Connection, peer: NodeId) -> None:
         """Use a connection for `peer`, in place of an older one."""
         if peer in self._connected:
             self._connected[peer].end()
@@ -350,7 +350,7 @@ class Transport:
         self._connection_added.set()
         self.receiver.connected(peer)
 
-    def deliver(self, connection: "_Connection", bodies: Iterable[memoryview]) -> None:
+    def deliver(self, connection: _Connection, bodies: Iterable[memoryview]) -> None:
         """Deliver all messages of some frames at once; raise RemoteProtocolError."""
         assert connection.peer is not None, "only authenticated peers may send messages"
         messages: list[Message] = []
@@ -364,7 +364,7 @@ class Transport:
         if messages:
             self.receiver.received(connection.peer, messages, sizes)
 
-    def disconnected(self, connection: "_Connection") -> None:
+    def disconnected(self, connection: _Connection) -> None:
         """Remove a connection, unless it was replaced already."""
         peer = connection.peer
         if peer is not None and self._connected.get(peer) is connection:
@@ -432,7 +432,7 @@ class Transport:
         return connection.peer is not None
 
     async def _open_stream(
-        self, connection: "_Connection", endpoint: TransportAddress, unix_name: str
+        self, connection: _Connection, endpoint: TransportAddress, unix_name: str
     ) -> None:
         """Connect to a listener. Raise OSError if that fails."""
         loop = asyncio.get_running_loop()

@@ -48,7 +48,7 @@ class FormQuery(NamedTuple):
     """The entries that the user has made since."""
 
     @classmethod
-    def parse(cls, query: str) -> "FormQuery":
+    def parse(cls, query: str) -> FormQuery:
         """Return what a query holds. Its values are not checked."""
         given = parse_qs(query.removeprefix("?"), keep_blank_values=True)
         changes = (change.partition("=") for change in given.get("set", []))

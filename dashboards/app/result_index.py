@@ -13,7 +13,7 @@ from functools import cached_property, lru_cache
 from hashlib import blake2b
 from pathlib import Path, PurePosixPath
 from threading import Lock
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 import pandas as pd
 from flask import g, has_app_context, has_request_context
@@ -57,7 +57,6 @@ if TYPE_CHECKING:  # It imports Ray, which only a dashboard with a cluster needs
 DEPTH_MAX = 3
 """Levels below the root that are searched. A reproduction's result folders lie two levels down."""
 
-T = TypeVar("T")
 
 _Listing = tuple[str, list[str], list[str]]
 """A folder's name, the names of its searched subfolders, and its files."""
@@ -231,7 +230,7 @@ class ResultIndex:
         before, after = (Side(each, self.sweep(each)) for each in (baseline, name))
         return self.cached("pair", [name, baseline], lambda: SweepPair(before, after))
 
-    def cached(self, key: Hashable, names: Sequence[str], compute: Callable[[], T]) -> T:
+    def cached[T](self, key: Hashable, names: Sequence[str], compute: Callable[[], T]) -> T:
         """Return what `compute` returns, cached by `key` until a folder in `names` changes."""
         # The first folder holds the cache, which is dropped when its runs change.
         # The stamps of the other folders are part of the key, so their changes count, too.

@@ -148,7 +148,7 @@ def _has_built_in_suite(folder: Path) -> bool:
     """Return whether a folder's last suite is the built-in suite of the same name."""
     try:
         stored = msgspec.convert(read_suite(folder), Suite)
-    except (ResultsError, msgspec.ValidationError):
+    except ResultsError, msgspec.ValidationError:
         return False
     built_in = load_suite(folder.name)
     return replace(stored.as_asked(), description=built_in.description, survey=None) == built_in

@@ -39,7 +39,7 @@ def _covered_ranges() -> list[range]:
     command = [program, "--format", "%{charset} "]
     try:
         listed = subprocess.check_output(command, text=True, timeout=_TIMEOUT_S)  # noqa: S603 # Fixed.
-    except (OSError, subprocess.SubprocessError):
+    except OSError, subprocess.SubprocessError:
         return []
     ends = (part.split("-") for part in set(listed.split()))
     return [range(int(each[0], 16), int(each[-1], 16) + 1) for each in ends]

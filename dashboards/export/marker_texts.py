@@ -41,7 +41,7 @@ class _Box(NamedTuple):
     def covers(self, places: _Places, margin: float = 0) -> int:
         return int((abs(places - self.middle) < self.half_size + margin).all(axis=1).sum())
 
-    def overlaps(self, other: "_Box") -> bool:
+    def overlaps(self, other: _Box) -> bool:
         return bool((abs(self.middle - other.middle) < self.half_size + other.half_size + 1).all())
 
 

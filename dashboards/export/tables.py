@@ -233,7 +233,7 @@ def _measure_titles(table: ComparisonTable) -> dict[str, str]:
     return titles | {main: titles.get(main, MEASURES[main].title)}
 
 
-def intervals(points: pd.DataFrame, measure: str) -> "pd.Series[Any]":
+def intervals(points: pd.DataFrame, measure: str) -> pd.Series[Any]:
     """Return the median and the interval of a `measure` for each point, as an `Estimate`.
 
     `measure` is a column name, such as `throughput_rps`.
@@ -250,14 +250,14 @@ def to_latex(table: pd.DataFrame, notes: Sequence[str] = ()) -> str:
     return _latex_table([_format_column(title, values) for title, values in table.items()], notes)
 
 
-def _latex_table(columns: Sequence["_Column"], notes: Sequence[str]) -> str:
+def _latex_table(columns: Sequence[_Column], notes: Sequence[str]) -> str:
     layout = "".join(map(_latex_layout, columns))
     names, units = zip(*map(_split_title, columns), strict=True)
     rows = zip(*(_latex_cells(column) for column in columns), strict=True)
     span = _latex_span(columns)
-    header = [*_latex_groups(columns), _latex_row(map(_latex_head, columns, names))]
+    header = [*_latex_groups(columns), _latex_row(map(_latex_head, columns, names, strict=True))]
     if any(units):
-        header.append(_latex_row(map(_latex_head, columns, units)))
+        header.append(_latex_row(map(_latex_head, columns, units, strict=True)))
     return "\n".join(
         [
             rf"\begin{{tabular}}{{{layout}}} % Needs \usepackage{{booktabs,siunitx}}.",
@@ -296,7 +296,7 @@ class _Column(NamedTuple):
     """Whether its texts may be phrases, of which LaTeX breaks the long ones."""
 
 
-def _format_column(title: object, values: "pd.Series[Any]") -> _Column:
+def _format_column(title: object, values: pd.Series[Any]) -> _Column:
     """Return a column as texts, without thousands separators."""
     cells = [_as_marked(value) for value in values.tolist()]
     present = [cell for cell in cells if not _is_missing(cell)]
@@ -319,7 +319,7 @@ def _shown_columns(texts: TextTable) -> Iterator[_Column]:
             continue
         numbers, rests = zip(*(_split_number(each.text) for each in cells), strict=True)
         notes = (re.sub(r"(?<=\d),(?=\d)", "", each.note) for each in cells)  # As in numbers.
-        remarks = list(map(_with_aside, rests, notes))
+        remarks = list(map(_with_aside, rests, notes, strict=True))
         yield _Column(title, numbers, remarks, is_number=True, group=column.group)
 
 

@@ -72,7 +72,8 @@ class Scale:
         places = plain_values(values).astype(float)
         if self.is_log:
             places = np.log10(np.where(places > 0, places, np.nan))
-        return (places - self.low) / (self.high - self.low)
+        shares: NDArray[np.float64] = (places - self.low) / (self.high - self.low)
+        return shares
 
     def fitted(self, length: float) -> Self:
         """Return this scale with room for its texts, and with as many labels as fit."""
@@ -91,7 +92,7 @@ class Scale:
             return  # It has no scale on a screen either.
         if axis.ticktext:  # Each value of a setting keeps its tick, even without a label.
             yield list(axis.tickvals), list(axis.ticktext)
-            short = [*map(_shortened, axis.tickvals, axis.ticktext)]
+            short = [*map(_shortened, axis.tickvals, axis.ticktext, strict=True)]
             for stride in range(1, len(short) + 1):
                 labels = [text if at % stride == 0 else "" for at, text in enumerate(short)]
                 yield list(axis.tickvals), labels

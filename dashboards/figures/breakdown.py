@@ -72,7 +72,7 @@ class _Bar(NamedTuple):
     curve: Curve
     hosts: str
     """The label of its serving hosts, or "" for all of them."""
-    phases_ms: "pd.Series[float]"
+    phases_ms: pd.Series[float]
     samples: int
 
     @property

@@ -7,6 +7,7 @@ named after its function. To add a figure, write the function and add a `Catalog
 
 import inspect
 import math
+from annotationlib import Format
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -106,7 +107,7 @@ class CatalogueFigure(NamedTuple):
     @property
     def takes_view(self) -> bool:
         """Whether it has a `Layout`. Otherwise a view can only filter its runs."""
-        return "view" in inspect.signature(self.plot).parameters
+        return "view" in inspect.signature(self.plot, annotation_format=Format.STRING).parameters
 
     def draw_sweep(self, sweep: Sweep, view: View = AUTOMATIC, **options: object) -> go.Figure:
         """Draw the figure from a sweep's counted runs, without recomputing its points.

@@ -113,7 +113,7 @@ def _pool_repeats(curve: Curve, timeline: pd.DataFrame, latency: pd.DataFrame) -
 def _share_lines(curve: Curve, histograms: pd.DataFrame) -> tuple[Json, Json]:
     """Return the CDF of a curve, and its tail (the CCDF)."""
 
-    def line(steps: pd.DataFrame, shares: "pd.Series[float]", relation: str) -> Json:
+    def line(steps: pd.DataFrame, shares: pd.Series[float], relation: str) -> Json:
         hover = f"%{{y:.3~%}} took {relation} %{{x:.3~f}} ms"
         drawn = step_line(curve, steps["latency_ms"], shares, hover, is_first=True)
         first_run = curve.rows.index[0]  # A click on the line opens it.
@@ -143,7 +143,7 @@ _RARITY_MAX = 1.2 / (1 - _LABELLED_SHARES[-1])
     "the latency histogram. Both cover the measurement window.",
 )
 def latency_distribution(
-    run: "pd.Series[Any]", latency: pd.DataFrame, timeline: pd.DataFrame
+    run: pd.Series[Any], latency: pd.DataFrame, timeline: pd.DataFrame
 ) -> go.Figure:
     """Plot the latencies of one run. The tables contain only that run."""
     measured = _window_histograms(as_run(run), timeline, latency)

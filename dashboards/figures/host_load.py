@@ -188,7 +188,7 @@ def compared_settings(comparison: ProtocolPair, points: pd.DataFrame) -> str:
         if texts[0] == texts[1]:
             phrases.append(texts[0])
         else:
-            phrases += map(_of_protocol, pair, texts)
+            phrases += map(_of_protocol, pair, texts, strict=True)
     return "; ".join(filter(None, [*phrases, layout.tuning]))
 
 

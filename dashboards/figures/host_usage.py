@@ -231,7 +231,7 @@ def _usage_by_curve(
     hosts = medians(by_run.reset_index(), keys, _RESOURCES)
     for number, (position, curve) in enumerate(curves):
         own = hosts[hosts["curve"] == number]
-        names = list(map(partial(_host_name, curve), own["host"], own["lead_share"]))
+        names = list(map(partial(_host_name, curve), own["host"], own["lead_share"], strict=True))
         own = own.assign(group=names, leads=own["lead_share"] > 0)
         by_panel[position].append(_Usage(curve, own.set_axis(curve.rows.index[[0] * len(own)])))
     return by_panel
@@ -302,7 +302,7 @@ def _dot_panels(
         yield subplot._replace(x=subplot.x | {"showgrid": True})
 
 
-def _range(name: str, loads: "pd.Series[float]", unit: str) -> Json:
+def _range(name: str, loads: pd.Series[float], unit: str) -> Json:
     """Return the lowest and the highest of the loads as a label, placed beyond their dots."""
     if loads.empty:
         return end_labels([name], [0.0], [MISSING_VALUE])

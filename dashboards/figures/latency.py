@@ -159,7 +159,8 @@ def _latency_lines(
     index = knee(rates, medians) if has_knee else None
     traces = []
     for name in percentiles:
-        trace = measured_line(curve, x, LATENCIES[name]) | {"meta": name}
+        trace = measured_line(curve, x, LATENCIES[name])
+        trace["meta"] = name
         if name != _KNEE_PERCENTILE:
             trace["line"] |= _look(name)["line"]
             trace["marker"]["size"] = _look(name)["marker"]["size"]
@@ -193,13 +194,15 @@ def _look(percentile: str) -> dict[str, Any]:
 )
 def latency_without_load(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot the mean latency by n and `accept_to`. Each protocol has one point per combination."""
-    numbers = list(map(_unloaded_label, points[MEAN_LATENCY], relative_to_jpaxos(points)))
+    numbers = list(
+        map(_unloaded_label, points[MEAN_LATENCY], relative_to_jpaxos(points), strict=True)
+    )
     layout = place_settings(points.assign(number=numbers), view, x="replicas")
     figure = bars(latency_without_load.title, layout, [Shown(Axis.of(MEAN_LATENCY))])
     return figure.update_layout(legend_title={"text": "% relative to JPaxos", "font": {"size": 13}})
 
 
-def relative_to_jpaxos(points: pd.DataFrame) -> "pd.Series[float]":
+def relative_to_jpaxos(points: pd.DataFrame) -> pd.Series[float]:
     """Return each point's relative latency increase over JPaxos.
 
     Compares points with equal `replicas` and `accept_to`. The result is nan for JPaxos itself, and

@@ -34,7 +34,7 @@ _NO_PLACEMENT = "figure 'placement': needs a run on Ray that has stored its plac
     "Placement of the actors on Ray nodes, with each node's utilization. A star marks the leader.",
 )
 def placement(
-    run: "pd.Series[Any]", actors: pd.DataFrame, question: Question | None = None
+    run: pd.Series[Any], actors: pd.DataFrame, question: Question | None = None
 ) -> go.Figure:
     """Plot the Ray nodes of one run, from its rows of the table `placement`.
 

@@ -45,7 +45,7 @@ def host_groups(rows: pd.DataFrame, split: Split) -> dict[str, list[int]]:
             return groups | {f"host {host}": [host] for host in others}
 
 
-def _leads(rows: pd.DataFrame) -> "pd.Series[bool]":
+def _leads(rows: pd.DataFrame) -> pd.Series[bool]:
     """Return whether each row's host led in most repeats."""
     return rows.groupby("host")["leads"].transform("mean") > 0.5
 

@@ -36,8 +36,9 @@ _REGISTERED_LIST = re.compile(r"\.register\(\[(?P<imports>(?:[\w$]+\(\),?){20,})
 _REEXPORT = re.compile(r"[^{]*\{\"use strict\";[\w$]+\.exports=(?P<module>[\w$]+)\(\)")
 """Matches a module that only exports another `module`."""
 
-_MODULE_START = re.compile(r"(?<=\}\);)var (?P<module>[\w$]+)=W\(")
-_DEFINITION = re.compile(r"var ([\w$]+)=W\(")
+_WRAPPER = re.compile(r"var (?P<name>[\w$]+)=\(\w,\w\)=>\(\)=>[^;]{0,40}\{exports:\{\}\}")
+"""Matches the function that defines a module. The minifier renames it from version to version."""
+
 _IMPORT = re.compile(r"([\w$]+)\(\)")
 _TRACE_NAME = re.compile(r"\bname[:=]\"(?P<type>\w+)\"")
 
@@ -52,25 +53,26 @@ def text() -> str:
 
 def strip_unused_traces(script: str) -> str:
     """Return Plotly's script with only the trace types in `TRACES` and scatter."""
-    registered = _REGISTERED_LIST.search(script)
-    if registered is None or any(script.count(old) != 1 for old in _BRACKETS):
+    registered, wrapper = _REGISTERED_LIST.search(script), _WRAPPER.search(script)
+    if not (registered and wrapper) or any(script.count(old) != 1 for old in _BRACKETS):
         return script
+    definition = rf"var (?P<module>[\w$]+)={re.escape(wrapper['name'])}\("
     imports = registered["imports"].split(",")
-    starts = {each[1]: each.start() for each in reversed([*_DEFINITION.finditer(script)])}
+    starts = {each[1]: each.start() for each in reversed([*re.finditer(definition, script)])}
     needed_imports = [call for call in imports if _trace_type(script, starts, call) in TRACES]
     if len(needed_imports) != len(TRACES):
         return script
     start, end = registered.span("imports")
     script = script[:start] + ",".join(needed_imports) + script[end:]
-    script = _drop_unused_modules(script)
+    script = _drop_unused_modules(script, definition)
     for old, new in _BRACKETS.items():
         script = script.replace(old, new)
     return script
 
 
-def _drop_unused_modules(script: str) -> str:
+def _drop_unused_modules(script: str, definition: str) -> str:
     """Return the script with only its start, its last module, and all that these import."""
-    modules = _split_into_modules(script)
+    modules = _split_into_modules(script, definition)
     names = list(modules)
     to_read = [names[0], names[-1]]
     used = set(to_read)
@@ -82,12 +84,12 @@ def _drop_unused_modules(script: str) -> str:
     return "".join(code for name, code in modules.items() if name in used)
 
 
-def _split_into_modules(script: str) -> dict[str, str]:
+def _split_into_modules(script: str, definition: str) -> dict[str, str]:
     """Return the code of each module by its name. The start of the script has the name ""."""
     modules = {}
     name = ""
     start = 0
-    for next_module in _MODULE_START.finditer(script):
+    for next_module in re.finditer(rf"(?<=\}}\);){definition}", script):
         modules[name] = script[start : next_module.start()]
         name = next_module["module"]
         start = next_module.start()

@@ -154,7 +154,7 @@ def environment(runs: pd.DataFrame) -> list[tuple[str, str]]:
     return facts
 
 
-def _distinct_values(key: str, column: "pd.Series[Any]") -> str:
+def _distinct_values(key: str, column: pd.Series[Any]) -> str:
     return ", ".join(_format_cell(key, value) for value in column.unique())
 
 

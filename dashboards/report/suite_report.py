@@ -238,7 +238,7 @@ def _notes_on_predictions(runs: pd.DataFrame) -> Iterator[str]:
     for setting in filter(is_own, runs["profile"].unique()):
         try:
             profile = Profile.of(setting)
-        except (KeyError, ValueError):  # Stored results may hold any text.
+        except KeyError, ValueError:  # Stored results may hold any text.
             continue
         if profile.error_percent is not None:
             which = "These runs" if runs["profile"].nunique() == 1 else "Some runs"

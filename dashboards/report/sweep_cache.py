@@ -4,7 +4,6 @@ from collections import OrderedDict
 from collections.abc import Callable
 from functools import cached_property, lru_cache
 from threading import Lock
-from typing import Generic, TypeVar
 
 import plotly.graph_objects as go
 
@@ -18,8 +17,6 @@ from experiments.analysis import OperatingPoint, Sweep
 _OPERATING_POINTS_MAX = 8
 _FIGURES_MAX = 32
 """Readers can type any number, so only the latest results are kept."""
-
-T = TypeVar("T")
 
 
 class SweepCache:
@@ -42,7 +39,7 @@ class SweepCache:
         return self.at(OperatingPoint.taken_from(dict(choice.options)))
 
 
-class _Drawings(Generic[T]):
+class _Drawings[T]:
     """Figures by their choice, drawn on first use. A thread waits for the one that is drawing."""
 
     def __init__(self, draw: Callable[[FigureChoice, Sweep], T], cache: SweepCache) -> None:

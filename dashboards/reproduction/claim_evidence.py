@@ -14,6 +14,7 @@ import plotly.graph_objects as go
 
 from dashboards.figures.drawing import bound_marks
 from dashboards.figures.style import theme
+from experiments.analysis import Estimate
 from experiments.storage.claim_evidence import Evidence, Mark, Series
 from experiments.text import figure_text, format_significant
 
@@ -81,10 +82,19 @@ def _trace_attributes(series: Series) -> dict[str, Any]:
     return {"x": series.x, "y": series.y, "error_y": _error_bars(series), **labels}
 
 
+def drawn_intervals(series: Series) -> list[tuple[float, float]]:
+    """Return the ends of each value's error bar. As in tables, a lower bound has none."""
+    intervals = series.intervals or [(y, y) for y in series.y]
+    return [
+        (y, y) if Estimate(y, *ends, bound).may_be_higher else ends
+        for y, ends, bound in zip(series.y, intervals, series.bounds, strict=True)
+    ]
+
+
 def _error_bars(series: Series) -> dict[str, Any] | None:
     if not series.intervals:
         return None
-    ends = list(zip(series.y, series.intervals, strict=False))
+    ends = list(zip(series.y, drawn_intervals(series), strict=True))
     return {
         "array": [high - y for y, (_, high) in ends],
         "arrayminus": [y - low for y, (low, _) in ends],

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from dashboards.figures.catalogue import CATALOGUE
 from dashboards.figures.failures import Failure, attempt
 from dashboards.figures.style import theme
-from dashboards.reproduction.claim_evidence import draw_evidence
+from dashboards.reproduction.claim_evidence import draw_evidence, drawn_intervals
 from dashboards.reproduction.claim_table import Side
 from experiments.analysis import aggregate_repeats
 from experiments.reproduction.claims import find_claim, in_groups
@@ -62,7 +62,7 @@ def _labels(series: Series) -> go.Scatter:
 
 def _tops(series: Series) -> Sequence[float]:
     """Return where each bar ends, including its error bar."""
-    return [high for _, high in series.intervals] or series.y
+    return [high for _, high in drawn_intervals(series)]
 
 
 def draw_main_claim(side: Side, other: Side | None) -> tuple[str, go.Figure] | None:

@@ -42,7 +42,7 @@ class Side(NamedTuple):
     origin: str
 
     @classmethod
-    def read(cls, folder: Path, origin: str = "") -> "Side":
+    def read(cls, folder: Path, origin: str = "") -> Side:
         """Return the verdicts in a folder. Raises ResultsError."""
         is_measured = hardware_of(folder) is not None
         return cls(read_scores(folder), place_of_reproduction(folder), is_measured, origin)

@@ -57,7 +57,7 @@ def limits(runs: pd.DataFrame, profiles: Sequence[str]) -> list[list[str]]:
     return rows
 
 
-def _most_common(column: "pd.Series[float]") -> float:
+def _most_common(column: pd.Series[float]) -> float:
     return float(column.mode().iloc[0])
 
 

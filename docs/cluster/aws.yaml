@@ -1,10 +1,10 @@
 # A head for clients and up to three hosts on AWS, for Ray's cluster launcher: `ray up docs/cluster/aws.yaml`.
 # Only the head runs at first. A sweep starts the hosts that it needs, and they end once they are idle.
 # Run the launcher in the checkout: it copies Paxoscope's code from there to every machine.
-# Enter an image with Python 3.11 or newer as ImageId, because Ray's default has 3.6.
-# This command prints the image of Ubuntu 24.04 (Python 3.12) for a region:
+# Enter an image with Python 3.14 as ImageId, because Ray's default has 3.6.
+# This command prints the image of Ubuntu 26.04, which has it, for a region:
 #   aws ssm get-parameters --region eu-central-1 --output text --query 'Parameters[0].Value' \
-#     --names /aws/service/canonical/ubuntu/server/24.04/stable/current/amd64/hvm/ebs-gp3/ami-id
+#     --names /aws/service/canonical/ubuntu/server/26.04/stable/current/amd64/hvm/ebs-gp3/ami-id
 cluster_name: paxoscope
 # Anyone who can connect to Ray can run code on it. The launcher creates ~/.ray/auth_token if it is
 # missing, and copies it to every machine. This needs Ray 2.61 or newer.
@@ -73,7 +73,7 @@ rsync_exclude: [
 setup_commands:
   - cloud-init status --wait > /dev/null || true # It may still be installing.
   - sudo apt-get -qq update && sudo apt-get -qq -o DPkg::Lock::Timeout=300 install -y python3-venv
-  - python3 -m venv ~/paxoscope-env
+  - python3.14 -m venv ~/paxoscope-env
   - ~/paxoscope-env/bin/pip install -q -c ~/paxoscope-source/constraints.txt -e ~/paxoscope-source boto3
   - bash ~/paxoscope-source/docs/cluster/prepare.sh # Appends a line to ~/.bashrc.
 

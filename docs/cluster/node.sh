@@ -8,7 +8,7 @@ export RAY_AUTH_MODE=token
 # By default Ray lowers the priority of its workers, which are the measured processes.
 export RAY_worker_niceness=0
 
-# By default a machine with Python 3.11.9 cannot join a head with 3.11.2.
+# By default a machine with Python 3.14.8 cannot join a head with 3.14.2.
 export RAY_DEFAULT_PYTHON_VERSION_MATCH_LEVEL=minor
 
 # By default all machines use the head's TMPDIR, which may be missing there, or too long for sockets.

@@ -1,6 +1,6 @@
 # Four machines of your own, for Ray's cluster launcher: `ray up docs/cluster/on-premises.yaml`.
 # Three run the hosts, and one the clients. If you have only three, remove a worker: the clients then join a host.
-# Enter their addresses and your user. Each needs rsync, and the same Python 3.x (3.11 or newer) with venv.
+# Enter their addresses and your user. Each needs rsync, and Python 3.14 with venv.
 # Run the launcher in the checkout: it copies Paxoscope's code from there to every machine.
 cluster_name: paxoscope
 # Anyone who can connect to Ray can run code on it. The launcher creates ~/.ray/auth_token if it is
@@ -42,7 +42,7 @@ rsync_exclude: [
 ]
 
 setup_commands:
-  - python3 -m venv ~/paxoscope-env
+  - python3.14 -m venv ~/paxoscope-env
   - ~/paxoscope-env/bin/pip install -q -c ~/paxoscope-source/constraints.txt -e ~/paxoscope-source
   - bash ~/paxoscope-source/docs/cluster/prepare.sh # Appends a line to ~/.bashrc.
 

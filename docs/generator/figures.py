@@ -3,6 +3,7 @@
 import importlib
 import inspect
 import pkgutil
+from annotationlib import Format
 from collections.abc import Iterator
 
 from dashboards import figures
@@ -106,6 +107,7 @@ def _functions() -> Iterator[tuple[str, str, str]]:
     for module in sorted(each.name for each in pkgutil.walk_packages(figures.__path__, prefix)):
         for name, plot in vars(importlib.import_module(module)).items():
             if isinstance(plot, FigureType) and plot.__module__ == module:
-                parameters = inspect.signature(plot).parameters.values()
+                signature = inspect.signature(plot, annotation_format=Format.STRING)
+                parameters = signature.parameters.values()
                 required = (each.name for each in parameters if each.default is each.empty)
                 yield code(f"{module.removeprefix(prefix)}.{name}"), code(*required), _summary(plot)

@@ -7,7 +7,8 @@ import platform
 import sys
 from importlib.util import find_spec
 
-SUPPORTED = ("3.11", "3.12", "3.13", "3.14")
+SUPPORTED = "3.14"
+"""The newest Python for which there is a Ray."""
 
 
 def obstacle() -> str:
@@ -15,10 +16,10 @@ def obstacle() -> str:
     if (platform.system(), platform.machine()) == ("Darwin", "x86_64"):
         return "Ray has no wheel for Intel Macs; use Apple silicon with an arm64 Python, or Linux"
     version = ".".join(platform.python_version_tuple()[:2])
-    if version not in SUPPORTED:
+    if version != SUPPORTED:
         return (
-            f"Paxoscope needs Python {SUPPORTED[0]} to {SUPPORTED[-1]}, not {version}; "
-            f"install one, and run `make PYTHON=python{SUPPORTED[-1]}`"
+            f"Paxoscope needs Python {SUPPORTED}, not {version}; "
+            f"install it, and run `make PYTHON=python{SUPPORTED}`"
         )
     if find_spec("ensurepip") is None:
         return f"this Python lacks venv; run `sudo apt install python{version}-venv`"

@@ -64,7 +64,7 @@ def pip_options() -> dict[str, Any] | None:
     command = [sys.executable, "-c", _PRINT_OPTIONS]
     try:
         return dict(json.loads(subprocess.check_output(command, stderr=subprocess.DEVNULL)))  # noqa: S603 - fixed.
-    except (subprocess.CalledProcessError, ValueError):
+    except subprocess.CalledProcessError, ValueError:
         return None
 
 

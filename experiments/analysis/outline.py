@@ -47,7 +47,7 @@ class Outline(msgspec.Struct, frozen=True):
         values[regressions.P99_LIMIT] = [_text(searched_limit_ms(valid))]
         return cls(values, varied, [*given, regressions.P99_LIMIT], _text(sweep.p99_ms_max))
 
-    def matches(self, other: "Outline") -> bool:
+    def matches(self, other: Outline) -> bool:
         """Return whether two sweeps share a value of each setting that either one varies.
 
         For full grids, that is `SweepPair.is_comparable`. Cases may still share no combination.
@@ -56,7 +56,7 @@ class Outline(msgspec.Struct, frozen=True):
         are_alike = self.tuned_within_ms == other.tuned_within_ms
         return bool(self.values and other.values) and are_alike and all(shared)
 
-    def differing(self, other: "Outline") -> list[str]:
+    def differing(self, other: Outline) -> list[str]:
         """Return the settings that either sweep gives, and in which the two differ."""
         given = {*self.given, *other.given}
         return [key for key in self.values if key in given and self._of(key) != other._of(key)]

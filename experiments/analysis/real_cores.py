@@ -22,17 +22,17 @@ class CoreKind(Enum):
     """All hosts competed for one machine, or more cores were pinned than it has."""
 
 
-def has_soft_quota(runs: pd.DataFrame) -> "pd.Series[bool]":
+def has_soft_quota(runs: pd.DataFrame) -> pd.Series[bool]:
     """Return whether a soft quota limited each run's hosts. Only they have `lost_quota_share`."""
     return runs["lost_quota_share"].notna()
 
 
-def has_lifted_quota(runs: pd.DataFrame) -> "pd.Series[bool]":
+def has_lifted_quota(runs: pd.DataFrame) -> pd.Series[bool]:
     """Return which runs measured a light load without the quota that Paxoscope chose."""
     return runs["fitted"].str.contains("soft_quota_cores=", regex=False)
 
 
-def cores_by_kind(runs: pd.DataFrame) -> dict[CoreKind, "pd.Series[float]"]:
+def cores_by_kind(runs: pd.DataFrame) -> dict[CoreKind, pd.Series[float]]:
     """Return the cores of the runs of each kind that occurs: per host, or in all if `SHARED`."""
     is_soft = has_soft_quota(runs)
     soft_cores = runs.loc[is_soft, "soft_quota_cores"]

@@ -52,6 +52,6 @@ class RealHardware(NamedTuple):
         return f"{place} with {' and '.join(limits)}" if limits else place
 
 
-def has_clients_on_hosts(runs: pd.DataFrame) -> "pd.Series[bool]":
+def has_clients_on_hosts(runs: pd.DataFrame) -> pd.Series[bool]:
     """Return whether the hosts of each run had a node each, but not apart from the clients."""
     return (runs["clients_apart"] == 0) & (runs["nodes"] > 1) & (runs["nodes"] >= runs["replicas"])

@@ -19,7 +19,7 @@ def reference_order(table: pd.DataFrame) -> list[float]:
     return _ordered_rates(table, _rates_of_designs(table)) if has_rates(table) else []
 
 
-def is_at_reference_rate(table: pd.DataFrame) -> "pd.Series[bool]":
+def is_at_reference_rate(table: pd.DataFrame) -> pd.Series[bool]:
     """Return which runs or points have their design's first rate in `reference_order`."""
     rates = _rates_of_designs(table)
     order = _ordered_rates(table, rates)

@@ -160,7 +160,7 @@ class Comparison:
         tallies = [f"{counts[verdict]} {verdict}" for verdict in VERDICTS if verdict in counts]
         lines = [f"{total}: {', '.join(tallies)} (threshold {self.threshold_percent:g}%)."]
         limits = self.changes[self.changes["what"] == P99_LIMIT]
-        lines += map(_about_limits, limits["a"], limits["b"])
+        lines += map(_about_limits, limits["a"], limits["b"], strict=True)
         lines += [
             f"{side} is unfinished, so the comparison fails. Resume its sweep, or let it finish."
             for side in self.unfinished
@@ -413,7 +413,7 @@ class _Side(NamedTuple):
 def _build_sides(runs_by_point: Sequence[Sequence[Run]]) -> list[_Side]:
     """Return a `_Side` for each point, given its runs in A or B."""
     valid_by_point = [list(filter(is_valid_run, runs)) for runs in runs_by_point]
-    return list(map(_Side, runs_by_point, valid_by_point, summarise(valid_by_point)))
+    return list(map(_Side, runs_by_point, valid_by_point, summarise(valid_by_point), strict=True))
 
 
 def _compare_within_limit(

@@ -20,7 +20,7 @@ class StoredTable:
         self._results: dict[tuple[Analysis, str], pd.DataFrame] = {}
 
     @classmethod
-    def of(cls, table: "pd.DataFrame | Self") -> Self:
+    def of(cls, table: pd.DataFrame | Self) -> Self:
         """Return a `StoredTable` as it is, or one of rows that are already in memory."""
         if isinstance(table, pd.DataFrame):
             return cls(lambda runs: table[table["run_id"].isin(runs["run_id"])])

@@ -7,7 +7,7 @@ from contextlib import suppress
 from functools import cached_property, partial
 from itertools import chain
 from pathlib import Path
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 import numpy as np
 import pandas as pd
@@ -43,8 +43,6 @@ from experiments.storage.table_files import ResultsError
 from experiments.suite import definition
 from experiments.suite.definition import split_description
 
-T = TypeVar("T")
-
 
 class Sweep:
     """The runs of a suite. Pass their `points` and `warnings` if they are already computed.
@@ -72,7 +70,7 @@ class Sweep:
         self._derived: dict[Callable[[Sweep], Any], Any] = {}
         self._latest_view: Sweep | None = None
 
-    def at(self, chosen: OperatingPoint | None) -> "Sweep":
+    def at(self, chosen: OperatingPoint | None) -> Sweep:
         """Return the sweep at a reader's operating point. Raise InputError if it has no curves."""
         if chosen is None or chosen == OperatingPoint.chosen_for(self.all_runs):
             return self
@@ -85,13 +83,13 @@ class Sweep:
             view = self._latest_view = _SweepAtPoint(self, chosen)
         return view
 
-    def once(self, derive: "Callable[[Sweep], T]") -> T:
+    def once[T](self, derive: Callable[[Sweep], T]) -> T:
         """Return `derive(sweep)`, which is kept. The operating point must not matter to it."""
         if derive not in self._derived:
             self._derived[derive] = derive(self)
         return cast(T, self._derived[derive])
 
-    def narrowed(self, runs: pd.DataFrame) -> "Sweep":
+    def narrowed(self, runs: pd.DataFrame) -> Sweep:
         """Return a sweep of some `figure_runs`. It shares the stored tables that were read."""
         sweep = Sweep(runs, self.folder)
         sweep._stored = self._stored

@@ -40,8 +40,8 @@ class RootGroup(Group):
         """Run the command line, and report invalid input."""
         try:
             # Outside of standalone mode, Typer raises errors and returns the result of the command.
-            options = kwargs | {"standalone_mode": False}
-            sys.exit(super().main(*args, **options))
+            kwargs["standalone_mode"] = False
+            sys.exit(super().main(*args, **kwargs))
         except errors.ArgumentError as error:
             exit_with_error(f"--{error.name} {errors.brief(str(error.value))}: {error.reason}")
         except errors.InputError as error:

@@ -79,7 +79,7 @@ def _expand_paths(value: Any) -> Any:
     return value
 
 
-def overrides(texts: list[str] | None, **options: Any) -> "Overrides":
+def overrides(texts: list[str] | None, **options: Any) -> Overrides:
     """Return the settings that the user overrides, and note how doubtful ones are read.
 
     `texts` are the values of `--set`. `options` are options that each stand for one setting and
@@ -105,21 +105,21 @@ def overrides(texts: list[str] | None, **options: Any) -> "Overrides":
     return {**settings, **given}
 
 
-def note_replaced(settings: "Overrides", **options: tuple[str, object]) -> None:
+def note_replaced(settings: Overrides, **options: tuple[str, object]) -> None:
     """Note the options that `--set` replaces. Each maps to (setting, value or None)."""
     for name, (key, value) in options.items():
         if value is not None and key in settings:
             note(f"--{name} is ignored, because --set {key} replaces it")
 
 
-def note_unused(suite: "Suite", settings: "Overrides", parallel: int | None = None) -> None:
+def note_unused(suite: Suite, settings: Overrides, parallel: int | None = None) -> None:
     """Note the overrides, and the option `--parallel`, that have no effect on a suite."""
     from experiments.suite.unused import unused_arguments
 
     note(*unused_arguments(suite, settings, parallel, "--parallel"))
 
 
-def refuse_settings(settings: "Overrides", keys: Collection[str], reason: str) -> None:
+def refuse_settings(settings: Overrides, keys: Collection[str], reason: str) -> None:
     """Raise InputError if one of `keys` is overridden, with that key and `reason`."""
     refuse({f"set {key}" for key in keys if key in settings}, reason)
 

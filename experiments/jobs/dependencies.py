@@ -1,14 +1,12 @@
 """Chooses the Python packages that Ray installs on a cluster for a job.
 
-A small job first asks the cluster's head node for its versions. If it has the same Python as this
-machine, Ray installs exactly the versions installed here. These may not exist for another Python,
-in which case any versions that Paxoscope supports will do.
+A small job first asks the cluster's head node for its versions. Ray then installs exactly the
+versions that this machine has.
 
 Installing needs a registry on every node. So the head's own packages do if they are supported, and
 if those that affect a measurement have the versions that would be installed.
 """
 
-import platform
 import secrets
 import shlex
 from collections.abc import Mapping
@@ -44,9 +42,12 @@ def pip_requirements(client: RayJobClient, dependencies: Dependencies) -> list[s
     if dependencies == "cluster":
         return []
     installed = _versions_on_head(client)
-    python = _check_python_version(client, installed)
-    supported = _supported_on(python)
-    wanted = _pinned_for(python, supported)
+    _check_python_version(client, installed)
+    # The cluster has its own Ray.
+    supported = [each for each in environment.requirements() if each.name != "ray"]
+    local = environment.installed_versions()
+    names = (canonicalize_name(each.name) for each in supported)
+    wanted = [Requirement(f"{name}=={local[name]}") for name in names]
     if dependencies == "auto":
         measured = [each for each in wanted if each.name in MEASURED_PACKAGES]
         others = [each for each in supported if each.name not in MEASURED_PACKAGES]
@@ -55,31 +56,6 @@ def pip_requirements(client: RayJobClient, dependencies: Dependencies) -> list[s
             return []
         print(f"installing packages for this job, because the head lacks {', '.join(lacking)}")
     return sorted(map(str, wanted))
-
-
-def _supported_on(python: str) -> list[Requirement]:
-    """Return what Paxoscope needs on a head with this version of Python, apart from Ray."""
-    markers = {"python_version": _minor_version(python), "python_full_version": python}
-    return [
-        requirement
-        for requirement in environment.requirements()
-        if requirement.name != "ray"  # The cluster has its own.
-        and (requirement.marker is None or requirement.marker.evaluate(markers))
-    ]
-
-
-def _pinned_for(python: str, needed: list[Requirement]) -> list[Requirement]:
-    """Return the requirements with this machine's versions, unless the head has another Python."""
-    local_version = _minor_version(platform.python_version())
-    if _minor_version(python) != local_version:
-        print(
-            f"the head has Python {_minor_version(python)} and this machine {local_version}, "
-            "so the job may use other versions of packages"
-        )
-        return needed
-    names = [canonicalize_name(requirement.name) for requirement in needed]
-    versions = environment.installed_versions()
-    return [Requirement(f"{name}=={versions[name]}") for name in names]
 
 
 def _versions_on_head(client: RayJobClient) -> dict[str, str]:
@@ -98,8 +74,8 @@ def _versions_on_head(client: RayJobClient) -> dict[str, str]:
     return versions
 
 
-def _check_python_version(client: RayJobClient, installed: Mapping[str, str]) -> str:
-    """Return the head's version of Python. Raise InputError if Paxoscope does not support it."""
+def _check_python_version(client: RayJobClient, installed: Mapping[str, str]) -> None:
+    """Raise InputError if Paxoscope does not support the head's version of Python."""
     supported = SpecifierSet(metadata.metadata("paxoscope")["Requires-Python"])
     python = installed.get("python")
     if python is None or not supported.contains(python):
@@ -109,14 +85,8 @@ def _check_python_version(client: RayJobClient, installed: Mapping[str, str]) ->
         raise InputError(
             f"{client.address}: the head has {description}; Paxoscope needs Python {supported}"
         )
-    return python
 
 
 def _is_met(requirement: Requirement, installed: Mapping[str, str]) -> bool:
     version = installed.get(canonicalize_name(requirement.name))
     return version is not None and requirement.specifier.contains(version, prereleases=True)
-
-
-def _minor_version(python: str) -> str:
-    """Return the part of a version that decides which packages exist, such as 3.11."""
-    return ".".join(python.split(".")[:2])

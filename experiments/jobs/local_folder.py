@@ -84,7 +84,7 @@ def _newer_suite(folder: Path, of_job: _DatedSuite) -> _DatedSuite | None:
     try:
         at_ns = (folder / SUITE_FILE).stat().st_mtime_ns
         stored = msgspec.convert(read_suite(folder), Suite)
-    except (OSError, ValueError, msgspec.ValidationError):
+    except OSError, ValueError, msgspec.ValidationError:
         return None
     is_same = replace(stored, survey=of_job.suite.survey) == of_job.suite
     is_other_version = stored.name == of_job.suite.name and not is_same

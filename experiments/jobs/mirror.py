@@ -93,7 +93,7 @@ class JobMirror:
         self._progress_read_at_s = time.monotonic()
         try:
             progress = msgspec.json.decode(content, type=Progress)
-        except (msgspec.DecodeError, UnicodeDecodeError):  # Missing, or of another version.
+        except msgspec.DecodeError, UnicodeDecodeError:  # Missing, or of another version.
             return
         has_changed = progress != self._progress
         self._progress = progress

@@ -84,7 +84,9 @@ def download_runs(
         return None
     suite, record, remote_runs, size_bytes = listing
     with open_folder(folder, suite, remote.started_at_ms, record.code) as (results, is_newer):
-        keys = [(folder, *run) for run in remote_runs[["run_id", "started_at"]].to_numpy()]
+        keys = [
+            (folder, run_id, at) for run_id, at in remote_runs[["run_id", "started_at"]].to_numpy()
+        ]
         new_runs = remote_runs.loc[[key not in seen for key in keys]]
         already_here = finished_runs(new_runs["run_id"], results)
         already_here -= superseded_ids(results.table(), remote_runs)

@@ -49,7 +49,7 @@ def is_disturbed(run: Run) -> bool:
     return disturbance(run) > 1
 
 
-def are_disturbed(runs: pd.DataFrame) -> "pd.Series[bool]":
+def are_disturbed(runs: pd.DataFrame) -> pd.Series[bool]:
     """Return `is_disturbed` for each run of a table."""
     conditions = runs_in(runs.reindex(columns=list(_COLUMNS)))
     return pd.Series(list(map(is_disturbed, conditions)), runs.index, bool)

@@ -83,7 +83,7 @@ def leader_changes(config: RunConfig, counters: pd.DataFrame, events: pd.DataFra
     return float(max(sampled, recorded, won))
 
 
-def is_election(events: pd.DataFrame) -> "pd.Series[bool]":
+def is_election(events: pd.DataFrame) -> pd.Series[bool]:
     """Return which events made a replica the leader, other than by a transfer."""
     return (events["event"] == "view") & ~events["detail"].str.endswith(BY_TRANSFER)
 
@@ -113,7 +113,8 @@ def disturbances_s(config: RunConfig, events: pd.DataFrame) -> Floats:
     times_s = events["time_s"] - config.warmup_s
     is_fault = events["event"].isin(FAULTS) & (times_s >= 0)
     is_repair = events["event"].isin(REPAIRS) & (times_s > times_s[is_fault].min())
-    return np.sort(times_s[is_fault | is_repair].to_numpy(np.float64))
+    sorted_s: Floats = np.sort(times_s[is_fault | is_repair].to_numpy(np.float64))
+    return sorted_s
 
 
 def repair_cost_s(config: RunConfig, replies: Floats, events: pd.DataFrame) -> float:

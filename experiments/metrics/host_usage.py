@@ -138,7 +138,7 @@ def follow_leader(
     return hosts.assign(**{column: moved[column] for column in load.columns})
 
 
-def lead_shares(counters: pd.DataFrame, warmup_s: float, duration_s: float) -> "pd.Series[float]":
+def lead_shares(counters: pd.DataFrame, warmup_s: float, duration_s: float) -> pd.Series[float]:
     """Return the share of the window that each host led; all 0 without a single leader."""
     leads = usage_by_host(counters, warmup_s, duration_s).set_index("host")["leads"]
     if not leads.any():
@@ -156,7 +156,7 @@ def leader_samples(counters: pd.DataFrame) -> pd.DataFrame:
     return leading[~_has_older_view(leading)]
 
 
-def _leader_by_bin(samples: pd.DataFrame) -> "pd.Series[int]":
+def _leader_by_bin(samples: pd.DataFrame) -> pd.Series[int]:
     """Return the latest host to have led by the end of each bin, or else the first leader."""
     by_groups_led = leader_samples(samples).sort_values("leads", kind="stable")
     leaders = by_groups_led.groupby("bin")["host"].last()
@@ -202,7 +202,7 @@ def _without_deposed_leaders(samples: pd.DataFrame) -> pd.DataFrame:
     return samples.assign(leads=samples["leads"].mask(_has_older_view(samples), 0.0))
 
 
-def _has_older_view(samples: pd.DataFrame) -> "pd.Series[bool]":
+def _has_older_view(samples: pd.DataFrame) -> pd.Series[bool]:
     highest_view = samples.groupby("bin")["view"].max().cummax()
     return samples["view"] < samples["bin"].map(highest_view)
 
@@ -254,7 +254,7 @@ def lead_shares_by_run(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.DataFra
     return pd.DataFrame(rows, columns=["run_id", "host", "lead_share"])
 
 
-def host_us_per_message(runs: pd.DataFrame, counters: pd.DataFrame) -> "pd.Series[float]":
+def host_us_per_message(runs: pd.DataFrame, counters: pd.DataFrame) -> pd.Series[float]:
     """Return by run_id the CPU of all hosts divided by the messages that they sent and received.
 
     A message between two hosts counts at both. nan if there were none.

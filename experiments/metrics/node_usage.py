@@ -145,7 +145,7 @@ def _hardware_columns(config: RunConfig, counters: pd.DataFrame) -> dict[str, fl
     }
 
 
-def _is_pinned(config: RunConfig, nodes: pd.DataFrame) -> "pd.Series[bool]":
+def _is_pinned(config: RunConfig, nodes: pd.DataFrame) -> pd.Series[bool]:
     """Return whether each row is of a host that its pinned cores limit, and no tighter quota."""
     has_tighter_quota = nodes["quota_cores"] <= nodes["host_cores"]
     return (nodes["host"] >= 0) & ~has_tighter_quota & (config.cores_per_host > 0)

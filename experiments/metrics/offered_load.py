@@ -43,7 +43,7 @@ STANDING_QUEUE = "standing-queue"
 """The signs of overload, the clearest first. They are also the names of their warnings."""
 
 
-def overload_sign(table: pd.DataFrame) -> "pd.Series[str]":
+def overload_sign(table: pd.DataFrame) -> pd.Series[str]:
     """Return the clearest sign of overload of each run or point; "" if it keeps up."""
 
     def column(name: str) -> NDArray[np.float64]:
@@ -89,7 +89,7 @@ def answers_offered_rate(
     return answers
 
 
-def sustained_load(table: pd.DataFrame) -> "pd.Series[bool]":
+def sustained_load(table: pd.DataFrame) -> pd.Series[bool]:
     """Return which runs or points kept up with the offered requests; closed-loop ones always do."""
     # A point lacks the windows and the queues of its runs, but has their verdict.
     stored = table.reindex(columns=["overloaded"])["overloaded"]

@@ -157,7 +157,7 @@ def _stays_down(events: pd.DataFrame, host: int) -> bool:
     return bool(stops_s.max(initial=-math.inf) > returns_s.max(initial=-math.inf))
 
 
-def _targets_replica(events: pd.DataFrame, host: int) -> "pd.Series[bool]":
+def _targets_replica(events: pd.DataFrame, host: int) -> pd.Series[bool]:
     """Return which events have hit a replica, alone or with its host."""
     return events["target"].isin([f"{kind}-{host}" for kind in ("host", "replica", "node")])
 

@@ -93,7 +93,7 @@ class RunResult(NamedTuple):
         cooldown_s = 0.0 if config.run_length == "until_steady" else config.cooldown_s
         return replace(config, warmup_s=warmup_s, duration_s=duration_s, cooldown_s=cooldown_s)
 
-    def with_breakdown(self, config: RunConfig, traces: Sequence[Trace]) -> "RunResult":
+    def with_breakdown(self, config: RunConfig, traces: Sequence[Trace]) -> RunResult:
         """Return this result with the table `phases`, computed from the traces of its nodes."""
         rows = phase_rows(self.measured_config(config), self.tables, traces)
         phases = pd.DataFrame(rows, columns=list(TABLES["phases"]))
@@ -103,14 +103,14 @@ class RunResult(NamedTuple):
         error_ms = min(1e3 * clock_error_s(traces), float(longer_leg_ms)) if rows else math.nan
         return self._replace(tables={**self.tables, "phases": phases}, clock_error_ms=error_ms)
 
-    def with_placement(self, config: RunConfig, places: Places) -> "RunResult":
+    def with_placement(self, config: RunConfig, places: Places) -> RunResult:
         """Return this result of a run on Ray with the table `placement` and `version_mismatch`."""
         rows = measured_rows(self.measured_config(config), places, self.tables["counters"])
         tables = {**self.tables, "placement": pd.DataFrame(rows)}
         return self._replace(tables=tables, version_mismatch=version_mismatch(rows))
 
     @classmethod
-    def failed(cls, reason: str) -> "RunResult":
+    def failed(cls, reason: str) -> RunResult:
         """Return a result without measurements; `reason` becomes its outcome, in one line."""
         empty = {name: pd.DataFrame(columns=list(columns)) for name, columns in TABLES.items()}
         return cls(" ".join(reason.split()), "", empty)

@@ -68,7 +68,7 @@ def service_by_host(counters: pd.DataFrame, warmup_s: float, duration_s: float) 
     return pd.DataFrame(served).rename_axis("host").reset_index()
 
 
-def _by_host(by_column: "pd.Series[float]") -> "pd.Series[float]":
+def _by_host(by_column: pd.Series[float]) -> pd.Series[float]:
     """Return values indexed by the host number that ends their column name."""
     hosts = [int(str(column).rpartition(".")[2]) for column in by_column.index]
     return by_column.set_axis(pd.Index(hosts, int)).sort_index()

@@ -16,6 +16,7 @@ from collections.abc import Mapping
 
 import numpy as np
 import pandas as pd
+from numpy.typing import NDArray
 
 from actors.faults.schedule import LOAD_HAS_ENDED
 from actors.protocols.clients.latency_histogram import Counts, bucket_value_s, merge, percentile_s
@@ -46,7 +47,8 @@ def waiting_at(latency: pd.DataFrame, time_s: float) -> pd.DataFrame:
     """
     bins_later = latency["bin"].to_numpy(np.int64) + 1 - round(time_s / BIN_S)
     waited_s = bucket_value_s(latency["bucket"].to_numpy(np.int64))
-    return latency[(bins_later > 0) & (waited_s >= bins_later * BIN_S)]
+    is_waiting: NDArray[np.bool_] = (bins_later > 0) & (waited_s >= bins_later * BIN_S)
+    return latency[is_waiting]
 
 
 def percentiles_ms(

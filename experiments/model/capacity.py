@@ -310,7 +310,8 @@ def _usage_of_one_log(
         return of_writes
     of_reads = sample.read_share * np.array(reader.use(LEADER))
     spreads = [of_writes + np.outer(shares, of_reads) for shares in _read_shares(config)]
-    return max(spreads, key=lambda usage: _lowest_rate_rps(config, usage))
+    best: UsageByHost = max(spreads, key=lambda usage: _lowest_rate_rps(config, usage))
+    return best
 
 
 def _read_shares(config: WorkloadConfig) -> Iterator[list[float]]:

@@ -273,7 +273,7 @@ class Errors(NamedTuple):
     highest: float
 
     @classmethod
-    def of(cls, compared: Sequence[ValidationPoint | Latency | FaultCost]) -> "Errors":
+    def of(cls, compared: Sequence[ValidationPoint | Latency | FaultCost]) -> Errors:
         """Return the errors of some peaks, latencies or costs of faults."""
         errors = [value.error for value in compared]
         return cls(

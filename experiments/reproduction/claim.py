@@ -103,14 +103,10 @@ def series_of(
     *,
     is_secondary: bool = False,
 ) -> Series:
-    """Return a series for a claim's figure from values keyed by x, a number or a name. Skip nan.
-
-    As in tables, a lower bound has no interval.
-    """
+    """Return a series for a claim's figure from values keyed by x, a number or a name. Skip nan."""
     by_x = {x: y if isinstance(y, Estimate) else Estimate.single(y) for x, y in values.items()}
     known = {x: y for x, y in by_x.items() if math.isfinite(y.value)}
-    ends = [(y.value, y.value) if y.may_be_higher else (y.low, y.high) for y in known.values()]
-    has_intervals = any(low < high for low, high in ends)
+    has_intervals = any(y.low < y.high for y in known.values())
     return Series(
         name,
         protocol,
@@ -118,7 +114,7 @@ def series_of(
         y=tuple(float(y.value) for y in known.values()),
         bounds=tuple(y.bound for y in known.values()),
         is_secondary=is_secondary,
-        intervals=tuple((float(low), float(high)) for low, high in ends if has_intervals),
+        intervals=tuple((float(y.low), float(y.high)) for y in known.values() if has_intervals),
     )
 
 

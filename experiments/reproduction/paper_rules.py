@@ -273,7 +273,7 @@ def _fastest_by_clients(rows: pd.DataFrame) -> list[Point]:
     return [fastest(with_equal_clients) for _, with_equal_clients in rows.groupby("clients")]
 
 
-def _clients_at_saturation(shares_of_peak: "pd.Series[float]") -> int:
+def _clients_at_saturation(shares_of_peak: pd.Series[float]) -> int:
     """Return the client count that first reaches `SATURATED_SHARE`, to two digits, or `_NEVER`.
 
     The series is indexed by the number of clients. The result is interpolated, on a logarithmic

@@ -83,7 +83,7 @@ class PointPlan:
             )
         return precision.exactness_without_chance(self._valid_rows[0], measure)
 
-    def compare(self, other: "PointPlan") -> None:
+    def compare(self, other: PointPlan) -> None:
         """Make both points rivals if their comparison is inconclusive in any measure."""
         if not (self._is_random or other._is_random):
             return  # Further repeats would change neither result.
@@ -102,7 +102,7 @@ class PointPlan:
             self._add_rival(other, measure, float(our_share))
             other._add_rival(self, measure, float(their_share))
 
-    def _add_rival(self, rival: "PointPlan", measure: str, share: float) -> None:
+    def _add_rival(self, rival: PointPlan, measure: str, share: float) -> None:
         """Plan the repeats that shrink the interval of a measure to this share of its median."""
         needed = self._exactness(measure, share).repeats_needed
         protocol = rival.config.protocol

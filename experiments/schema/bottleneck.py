@@ -172,7 +172,7 @@ class Bottleneck(NamedTuple):
     """The `name` of a resource that was nearly saturated, although an offered rate was met."""
 
     @classmethod
-    def of(cls, row: RunOrPoint) -> "Bottleneck":
+    def of(cls, row: RunOrPoint) -> Bottleneck:
         """Return the bottleneck of a run or a point."""
         cause = cause_of(row)
         if cause.kind is CauseKind.RESOURCE:
@@ -189,7 +189,7 @@ class Bottleneck(NamedTuple):
         return cls(cause, is_pool=cause is Cause.CLIENTS and bool(row.get("arrival_rate_rps")))
 
     @classmethod
-    def named(cls, name: str) -> "Bottleneck":
+    def named(cls, name: str) -> Bottleneck:
         """Return the bottleneck stored under a `name`. Any other text is an unknown bottleneck."""
         tuned_name = name.removesuffix(UNTUNED)
         if of_host := re.fullmatch(r"(.+?)(?: of|,) host (\d{1,9})", tuned_name, re.ASCII):
@@ -215,7 +215,7 @@ class Bottleneck(NamedTuple):
         return self.place.value if self.host is None else f"host {self.host}"
 
     @property
-    def once_tuned(self) -> "Bottleneck":
+    def once_tuned(self) -> Bottleneck:
         """The same cause and place, without `is_untuned`."""
         return self._replace(is_untuned=False)
 

@@ -105,7 +105,7 @@ def at_rates(table: pd.DataFrame) -> pd.DataFrame:
     return table[table["peak_role"] == RATE]
 
 
-def design_numbers(table: pd.DataFrame) -> "pd.Series[int]":
+def design_numbers(table: pd.DataFrame) -> pd.Series[int]:
     """Return a number for each run or point. A peak and all its request rates share one."""
     asked = as_asked(table)
     keys = varying_settings(asked, (key for key in POINT if key != "arrival_rate_rps"))

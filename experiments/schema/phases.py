@@ -57,7 +57,7 @@ SLOWEST: Final = "slowest"
 """The values of `subset` in the table `phases`: all requests of a run, and its slowest 1%."""
 
 
-def mean_phases(rows: pd.DataFrame) -> "pd.Series[float]":
+def mean_phases(rows: pd.DataFrame) -> pd.Series[float]:
     """Return the mean of each phase over rows of the table `phases`; nan if there are none.
 
     Rows are weighted by their requests, so they should belong to one subset.

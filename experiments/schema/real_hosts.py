@@ -5,6 +5,6 @@ import pandas as pd
 from actors.protocols.config import MODELLED_LIMITS
 
 
-def on_real_hosts(runs: pd.DataFrame) -> "pd.Series[bool]":
+def on_real_hosts(runs: pd.DataFrame) -> pd.Series[bool]:
     """Return, for each run or point, whether its hosts were processes without a modelled limit."""
     return (runs["backend"] != "simulation") & ~runs[list(MODELLED_LIMITS)].any(axis=1)

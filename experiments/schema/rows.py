@@ -221,28 +221,28 @@ class Point(RunOrPoint):
     """What sentences call this point, if not by its protocol's name."""
 
 
-def records_of(table: "pd.DataFrame") -> list[Any]:
+def records_of(table: pd.DataFrame) -> list[Any]:
     """Return the rows of a table as dicts, much faster than `to_dict("records")`."""
     columns = list(table.columns)
     return [dict(zip(columns, row, strict=True)) for row in table.to_numpy(object).tolist()]
 
 
-def runs_in(table: "pd.DataFrame") -> list[Run]:
+def runs_in(table: pd.DataFrame) -> list[Run]:
     """Return the rows of a table of runs."""
     return records_of(table)
 
 
-def points_in(table: "pd.DataFrame") -> list[Point]:
+def points_in(table: pd.DataFrame) -> list[Point]:
     """Return the rows of a table of points."""
     return records_of(table)
 
 
-def as_run(row: "pd.Series[Any] | Mapping[Any, Any]") -> Run:
+def as_run(row: pd.Series[Any] | Mapping[Any, Any]) -> Run:
     """Return one row of a table of runs, or the columns that were just measured, as a run."""
     return cast(Run, row if isinstance(row, Mapping) else row.to_dict())
 
 
-def as_point(row: "pd.Series[Any] | Mapping[Any, Any]") -> Point:
+def as_point(row: pd.Series[Any] | Mapping[Any, Any]) -> Point:
     """Return one row of a table of points as a point."""
     return cast(Point, row if isinstance(row, Mapping) else row.to_dict())
 
@@ -257,6 +257,6 @@ def is_external(row: RunOrPoint) -> bool:
     return bool(row.get("system_version"))
 
 
-def are_external(table: "pd.DataFrame") -> "pd.Series[bool]":
+def are_external(table: pd.DataFrame) -> pd.Series[bool]:
     """Return `is_external` for each row of a table."""
     return table.reindex(columns=["system_version"], fill_value="")["system_version"] != ""

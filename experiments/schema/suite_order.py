@@ -185,7 +185,7 @@ def _naturally(value: Any) -> tuple[Any, ...]:
 def in_order(table: pd.DataFrame, keys: Sequence[str]) -> pd.DataFrame:
     """Return a table sorted by some columns, with texts in the order of its suite."""
 
-    def ranks(column: "pd.Series[Any]") -> "pd.Series[Any]":
+    def ranks(column: pd.Series[Any]) -> pd.Series[Any]:
         listed = positions(table, str(column.name))
         if not listed or not pd.api.types.is_string_dtype(column):
             return column

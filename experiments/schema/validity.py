@@ -11,22 +11,22 @@ OTHER_HARDWARE = "other hardware: "
 """Begins the outcome that readers see for a run on other hardware. Its stored row is unchanged."""
 
 
-def is_valid(runs: pd.DataFrame) -> "pd.Series[bool]":
+def is_valid(runs: pd.DataFrame) -> pd.Series[bool]:
     """Return whether each run finished and was safe, so that its numbers count."""
     return (runs["outcome"] == "ok") & (runs["safety"] == "ok")
 
 
-def is_on_other_hardware(runs: pd.DataFrame) -> "pd.Series[bool]":
+def is_on_other_hardware(runs: pd.DataFrame) -> pd.Series[bool]:
     """Return whether each run is invalid only because of its hardware."""
     return runs["outcome"].str.startswith(OTHER_HARDWARE)
 
 
-def has_failed(runs: pd.DataFrame) -> "pd.Series[bool]":
+def has_failed(runs: pd.DataFrame) -> pd.Series[bool]:
     """Return whether each run gave no usable measurement, so that resuming would repeat it."""
     return (runs["outcome"] != OK) & ~is_on_other_hardware(runs)
 
 
-def is_unsafe(runs: pd.DataFrame) -> "pd.Series[bool]":
+def is_unsafe(runs: pd.DataFrame) -> pd.Series[bool]:
     """Return whether each run finished, but violated safety."""
     return (runs["outcome"] == OK) & (runs["safety"] != OK)
 

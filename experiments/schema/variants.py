@@ -28,7 +28,7 @@ class Variant(NamedTuple):
     """The number of replicas in each group; 0 means all hosts."""
 
     @classmethod
-    def named(cls, name: str) -> "Variant":
+    def named(cls, name: str) -> Variant:
         """Return the variant with this `name`. The plain name of a protocol means one group."""
         match = _NAME.fullmatch(name)
         return cls(match[1], int(match[2]), int(match[3])) if match else cls(name)
@@ -62,7 +62,9 @@ def with_variants(table: pd.DataFrame) -> pd.DataFrame:
     """Return runs or points whose column `protocol` has the names of their variants."""
     if not has_groups(table):
         return table
-    names = map(_variant_name, table["protocol"], table["groups"], table["group_replicas"])
+    names = map(
+        _variant_name, table["protocol"], table["groups"], table["group_replicas"], strict=True
+    )
     return table.assign(protocol=list(names))
 
 

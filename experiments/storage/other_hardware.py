@@ -24,7 +24,7 @@ _MEASURED = ["link_mbit_s", "own_node", "host_cores", "host_cpu_id", "cpu_model"
 class _Feature(NamedTuple):
     """One property of the hosts."""
 
-    texts: "pd.Series[str]"
+    texts: pd.Series[str]
     """Its value in each run, or nan if unknown. An unknown value matches any other."""
     settings: Sequence[str]
     """The settings that may change it on the same cluster. Only runs that share them compare."""
@@ -77,13 +77,13 @@ def _links(rate_mbit_s: float) -> str:
 
 
 def _main_first(
-    runs: pd.DataFrame, kinds: "pd.Series[int]", answer_ids: Collection[str]
-) -> "pd.Index[int]":
+    runs: pd.DataFrame, kinds: pd.Series[int], answer_ids: Collection[str]
+) -> pd.Index[int]:
     """Return the index of the runs, ordered by how much their kind of hardware has measured."""
     points = point_numbers(runs)
     results = runs[runs["run_id"].isin(answer_ids)]
 
-    def count_points(rows: pd.DataFrame) -> "pd.Series[int]":
+    def count_points(rows: pd.DataFrame) -> pd.Series[int]:
         return points.where(runs["run_id"].isin(rows["run_id"])).groupby(kinds).transform("nunique")
 
     ranks = {
@@ -96,10 +96,10 @@ def _main_first(
     return pd.DataFrame(ranks).sort_values(list(ranks)).index
 
 
-def _differences(feature: _Feature, main_first: pd.DataFrame) -> "pd.Series[str]":
+def _differences(feature: _Feature, main_first: pd.DataFrame) -> pd.Series[str]:
     """Describe the feature for each run that differs in it from the main hardware."""
     texts = feature.texts[main_first.index].dropna()
     main = texts.groupby([main_first[key] for key in feature.settings]).transform("first")
     differs = texts != main
-    phrases = map(feature.difference.format, texts[differs], main[differs])
+    phrases = map(feature.difference.format, texts[differs], main[differs], strict=True)
     return pd.Series(list(phrases), texts.index[differs], object)

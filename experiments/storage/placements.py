@@ -26,12 +26,12 @@ def placed_runs(runs: pd.DataFrame) -> pd.DataFrame:
     return runs[is_valid(runs) & (runs["nodes"] > 0) & on_real_hosts(runs)]
 
 
-def are_hosts_apart(runs: pd.DataFrame) -> "pd.Series[bool]":
+def are_hosts_apart(runs: pd.DataFrame) -> pd.Series[bool]:
     """Return whether each run had a node per host."""
     return runs["nodes"] >= runs["replicas"]
 
 
-def point_numbers(runs: pd.DataFrame) -> "pd.Series[int]":
+def point_numbers(runs: pd.DataFrame) -> pd.Series[int]:
     """Return a number for each run, which its repeats share."""
     return runs.groupby(varying(runs, POINT), dropna=False).ngroup()
 

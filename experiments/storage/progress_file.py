@@ -171,5 +171,5 @@ def load(folder: Path) -> Progress | None:
         if path.is_symlink() or not path.is_file():  # A pipe would block.
             return None
         return msgspec.json.decode(SIDE_FILE.read(path), type=Progress)
-    except (OSError, ValueError, RecursionError):
+    except OSError, ValueError, RecursionError:
         return None

@@ -50,7 +50,7 @@ class Code(msgspec.Struct, frozen=True):
             return "this release before an edit to its measuring code"
         return f"Paxoscope {self.release}" if self.release else "an earlier release"
 
-    def is_same(self, other: "Code") -> bool:
+    def is_same(self, other: Code) -> bool:
         """Return whether two programs may share a folder, as all releases up to 1.2 did."""
         return self == other or not (self.digest or other.digest)
 

@@ -2,7 +2,7 @@
 # Repeats all runs, draws their figures and table again, and compares the results with those of this archive.
 set -e
 cd "$(dirname "$0")"
-python3 -m venv .venv
+python3.14 -m venv .venv
 .venv/bin/pip install --quiet -c requirements.txt -r source/requirements.txt
 export PYTHONPATH="$PWD/source" PYTHONSAFEPATH=1
 .venv/bin/python -m paxoscope run suite.toml --out again

@@ -47,7 +47,7 @@ class Placement(Struct, frozen=True, kw_only=True):
     """The host that led longest, or that leads now. None without a single leader."""
 
 
-def has_placement(runs: pd.DataFrame) -> "pd.Series[bool]":
+def has_placement(runs: pd.DataFrame) -> pd.Series[bool]:
     """Return for each run whether it has stored a placement, without reading any file."""
     checksums = runs["checksums"].fillna("") if "checksums" in runs else [""] * len(runs)
     return pd.Series(["placement" in digests_of(each) for each in checksums], runs.index, bool)

@@ -3,7 +3,6 @@
 import os
 from contextlib import suppress
 from pathlib import Path
-from typing import TypeVar
 
 import msgspec
 
@@ -13,10 +12,8 @@ from experiments.storage.table_files import ResultsError, reading
 ADVICE_FILE = "advice.json"
 """The recommendation that `paxoscope advise` stores beside its runs."""
 
-T = TypeVar("T")
 
-
-def read_side_file(folder: Path, name: str, kind: type[T]) -> T | None:
+def read_side_file[T](folder: Path, name: str, kind: type[T]) -> T | None:
     """Return a decoded file, or None if it is missing, damaged or a symbolic link."""
     path = os.path.join(folder, name)
     if os.path.isfile(path) and not os.path.islink(path):  # Reading a pipe would block.
@@ -25,7 +22,7 @@ def read_side_file(folder: Path, name: str, kind: type[T]) -> T | None:
     return None
 
 
-def read_json(path: Path, kind: type[T]) -> T:
+def read_json[T](path: Path, kind: type[T]) -> T:
     """Return what a JSON file stores. Raise ResultsError."""
     with reading(path):
         return msgspec.json.decode(SIDE_FILE.read(path), type=kind)

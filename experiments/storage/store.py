@@ -446,9 +446,9 @@ def _table_paths_and_digests(
 def _checksums_by_run(runs: pa.Table) -> dict[str, str | None]:
     """Return the column `checksums` by run_id. It is None for older runs, which have none."""
     # If the column is missing, `zip_longest` pairs each run_id with None.
-    columns = (
+    columns: list[list[Any]] = [
         runs[key].to_pylist() if key in runs.column_names else [] for key in _CHECKSUM_COLUMNS
-    )
+    ]
     return dict(zip_longest(*columns))
 
 

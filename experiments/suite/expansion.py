@@ -51,7 +51,7 @@ class RunSpec(NamedTuple):
     walk: WalkStart | None = None
     """Set for a rate of `load = "auto"`, whose windows follow from its curve."""
 
-    def with_windows_of(self, earlier: RunConfig) -> "RunSpec":
+    def with_windows_of(self, earlier: RunConfig) -> RunSpec:
         """Return this run with its planned windows taken from an earlier one."""
         windows = {key: getattr(earlier, key) for key in self.config.planned.split()}
         return self._replace(config=replace(self.config, **windows), has_final_windows=True)

@@ -34,6 +34,6 @@ def asked_values(fitted: str) -> Mapping[str, Value]:
     for key, _, text in (pair.partition("=") for pair in fitted.split()):
         try:
             values[key] = type(getattr(_DEFAULTS, key))(text)
-        except (AttributeError, ValueError, TypeError):
+        except AttributeError, ValueError, TypeError:
             continue
     return values

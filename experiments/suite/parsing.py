@@ -365,7 +365,7 @@ def _read_top_level(document: dict[str, Any]) -> dict[str, Any]:
     # override replaces it.
     defaults = asdict(Suite(name="any")) | {"name": ""}
     given = defaults | document
-    top_level = {
+    top_level: dict[str, Any] = {
         key: check_top_level_value(key, given[key]) if key in document else given[key]
         for key in _TOP_LEVEL_KEYS
     }

@@ -41,7 +41,7 @@ class Profile(NamedTuple):
     """If it is calibrated: the largest error of the model against the measured system."""
 
     @classmethod
-    def of(cls, setting: str) -> "Profile":
+    def of(cls, setting: str) -> Profile:
         """Return the profile that a stored value of `profile` means; KeyError if there is none."""
         name, colon, pairs = setting.partition(":")
         if not colon:

@@ -245,7 +245,7 @@ def _real_cores(runs: pd.DataFrame) -> Iterator[str]:
         yield text + _unless_all(cores.reindex(runs.index))
 
 
-def _unless_all(limits: "pd.Series[float]") -> str:
+def _unless_all(limits: pd.Series[float]) -> str:
     return " in some runs" if limits.hasnans else ""
 
 

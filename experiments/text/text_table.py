@@ -84,7 +84,7 @@ class TextRow(NamedTuple):
     bound: Bound
     begins_group: bool
     """Whether it is the first row with its settings."""
-    loads: Sequence["TextRow"]
+    loads: Sequence[TextRow]
     point: Point
     """The point behind its main measure."""
     key: str

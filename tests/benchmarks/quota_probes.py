@@ -85,7 +85,8 @@ def _with_candidate(actor_class: type[NodeActor], choice: Path) -> Any:
     """Return an actor class whose quota has the probe that the file `choice` names."""
 
     def create_quota(self: NodeActor) -> SoftQuota | None:
-        from tests.benchmarks.quota_probes import PROBES
+        # Actors get this function by value, and must import the probes themselves.
+        from tests.benchmarks.quota_probes import PROBES  # noqa: PLW0406 - see above.
 
         quota = actor_class._create_quota(self)
         assert quota
@@ -143,7 +144,7 @@ def measure(
                 with disturbing(seed) if condition == DISTURBED else nullcontext():
                     results = backend.run_both(configs)
                 keys = {"probe": name, "condition": condition, "round": seed, "hosts": hosts}
-                for run in map(with_bottleneck, configs, results):
+                for run in map(with_bottleneck, configs, results, strict=True):
                     yield keys | {key: value for key, value in run.items() if key in _SHOWN}
 
 

@@ -22,7 +22,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from itertools import product
 from pathlib import Path
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 import numpy as np
 import pandas as pd
@@ -81,9 +81,6 @@ for line in sys.stdin:
     results.figure(line.strip())
     print(time.perf_counter() - wall_s, time.process_time() - cpu_s, flush=True)
 """
-
-
-T = TypeVar("T")
 
 
 class Took(NamedTuple):
@@ -183,7 +180,7 @@ def time_other_pages(checkouts: Sequence[Checkout], root: Path, rounds: Mapping[
 
 
 @contextmanager
-def _tabs(checkouts: Sequence[Checkout], root: Path) -> Iterator[list["_Tab"]]:
+def _tabs(checkouts: Sequence[Checkout], root: Path) -> Iterator[list[_Tab]]:
     with ExitStack() as stack:
         serve = "-m", "tests.benchmarks.dashboard", "--serve", root
         servers = [stack.enter_context(each.python(*serve)) for each in checkouts]
@@ -214,7 +211,7 @@ class _Tab:
         self.open(f"?folder={name}{'&at=rate' if kind == 'rate' else ''}", "#comparison table")
         return self._page.get_by_label(_CONTROLS[kind], exact=True).count() > 0
 
-    def time(self, change: Callable[[Page, T], None], argument: T) -> Took:
+    def time[T](self, change: Callable[[Page, T], None], argument: T) -> Took:
         """Make a change, and wait until the page is redrawn."""
         before_s = sum(self._server.cpu_times()[:2])
         change(self._page, argument)

@@ -44,7 +44,7 @@ SLOW_HOSTS = {
 CPU_COLUMNS = ["cpu_cores_leader_host", "cpu_cores_other_hosts"]
 
 
-def measure_idle_cores(folder: Path) -> "pd.Series[float]":
+def measure_idle_cores(folder: Path) -> pd.Series[float]:
     """Return the cores that an idle follower and its Ray node use, by protocol."""
     runs = paxoscope.run(
         SUITE, out=folder, slow_hosts="", clients=HOSTS, arrival_rate_rps=1, warmup_s=1, repeats=1
@@ -66,7 +66,7 @@ def print_costs(equal: pd.DataFrame) -> None:
     print(f"cores = {fmean(busiest_cores):.3f}")
 
 
-def print_peaks(slowed: pd.DataFrame, idle_cores: "pd.Series[float]") -> None:
+def print_peaks(slowed: pd.DataFrame, idle_cores: pd.Series[float]) -> None:
     """Print the throughput of each point, with the speed of its slow host in the model."""
     for (protocol, idle), (slow_hosts, (host, percent)) in product(
         idle_cores.items(), SLOW_HOSTS.items()

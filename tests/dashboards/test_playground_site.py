@@ -112,9 +112,7 @@ def test_a_site_that_loads_python_from_elsewhere_has_the_hashes_of_the_official_
 @pytest.mark.long
 def test_the_modules_of_a_site_need_no_others(tmp_path: Path) -> None:
     with tarfile.open(fileobj=io.BytesIO(modules.archive())) as packed:
-        # Python 3.12 warns without a filter, and the first releases of 3.11 have none.
-        packed.extraction_filter = getattr(tarfile, "data_filter", None)
-        packed.extractall(tmp_path)  # noqa: S202 - the archive is ours
+        packed.extractall(tmp_path, filter="data")
     code = (
         "import sys\n"
         "sys.modules['psutil'] = None\n"

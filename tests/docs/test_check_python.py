@@ -24,7 +24,7 @@ sys.base_prefix = "/opt/python3.15"
 def checkout(tmp_path: Path) -> Path:
     """Return a checkout with an up-to-date `.venv`, and a program that claims to be Python 3.15."""
     shutil.copytree(ROOT / "docs/start", tmp_path / "docs/start")
-    for name in ("Makefile", "pyproject.toml", "constraints.txt"):
+    for name in (".python-version", "Makefile", "pyproject.toml", "constraints.txt"):
         shutil.copy(ROOT / name, tmp_path)
     (tmp_path / ".venv/bin").mkdir(parents=True)
     (tmp_path / ".venv/bin/python").symlink_to(sys.executable)
@@ -69,7 +69,8 @@ def test_a_mac_needs_apple_silicon(monkeypatch, machine: str, is_refused: bool) 
     assert bool(check_python.obstacle()) == is_refused
 
 
-def test_the_supported_versions_match_the_package() -> None:
+def test_the_supported_version_matches_the_package() -> None:
     project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
-    oldest, *_, newest = check_python.SUPPORTED
-    assert project["requires-python"] == f">={oldest},<3.{int(newest.removeprefix('3.')) + 1}"
+    version = check_python.SUPPORTED
+    assert project["requires-python"] == f">={version},<3.{int(version.removeprefix('3.')) + 1}"
+    assert (ROOT / ".python-version").read_text().strip() == version

@@ -35,7 +35,9 @@ def prices(tmp_path_factory):
     out = tmp_path_factory.mktemp("prices")
     points = paxoscope.run("design_prices", out=out, parallel=1, repeats=1, case=chosen).points
     points["condition"] = points["case"].str.partition(",")[0]
-    points["design"] = [*map(design_of, points.protocol, points.groups, points.group_replicas)]
+    points["design"] = [
+        *map(design_of, points.protocol, points.groups, points.group_replicas, strict=True)
+    ]
     return points.set_index(["condition", "design"])
 
 

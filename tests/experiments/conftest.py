@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
 
 @pytest.fixture(scope="package")
-def head() -> "Iterator[Head]":
+def head() -> Iterator[Head]:
     """Return a cluster of one node."""
     from tests.support import ray_head  # Imports Ray, which takes seconds.
 

@@ -209,7 +209,7 @@ class Reader:
     def curve(self, who: str) -> pd.DataFrame:
         return self.table[self.table["protocol"] == PROTOCOLS[who]]
 
-    def row(self, who: str, place: str) -> "pd.Series[Any]":
+    def row(self, who: str, place: str) -> pd.Series[Any]:
         rows = self.curve(who)
         if self.subject:
             rows = rows[rows[self.subject] == value_in(place, self.subject)]

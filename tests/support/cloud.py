@@ -184,7 +184,9 @@ def assert_scales_from_zero(config: dict[str, Any], monkeypatch: pytest.MonkeyPa
 def _gang(name: str, group: _PlacementGroup) -> GangResourceRequest:
     apart = [(ResourceRequestUtil.PlacementConstraintType.ANTI_AFFINITY, name, "")]
     requests = [
-        ResourceRequestUtil.make(bundle, apart, [list(map(_exclusion, labels, labels.values()))])
+        ResourceRequestUtil.make(
+            bundle, apart, [list(map(_exclusion, labels, labels.values(), strict=True))]
+        )
         for bundle, labels in zip(group.bundles, group.selectors, strict=True)
     ]
     return GangResourceRequest(requests=requests)

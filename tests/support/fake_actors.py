@@ -29,7 +29,7 @@ class Actor:
         """Return the arguments of each call of a method."""
         return [arguments for name, *arguments in self.calls if name == method]
 
-    def __getattr__(self, method: str) -> "_Method":
+    def __getattr__(self, method: str) -> _Method:
         if method.startswith("_"):
             raise AttributeError(method)
         return _Method(self, method)
@@ -53,7 +53,7 @@ class _Method:
         self._actor = actor
         self._name = name
 
-    def remote(self, *arguments: object) -> "asyncio.Task[object]":
+    def remote(self, *arguments: object) -> asyncio.Task[object]:
         self._actor.calls.append((self._name, *arguments))
         answering = asyncio.create_task(self._actor._answer(self._name))
         # Callers may ignore errors, so mark them as retrieved.

@@ -38,7 +38,7 @@ class Handle:
         """Let later calls succeed."""
         self._death: asyncio.Future[None] = asyncio.get_running_loop().create_future()
 
-    def __getattr__(self, method: str) -> "_Method":
+    def __getattr__(self, method: str) -> _Method:
         if method.startswith("_"):
             raise AttributeError(method)
         return _Method(lambda *arguments: self._call(method, *arguments))
@@ -67,7 +67,7 @@ class _Method:
     def __init__(self, call: Callable[..., Any]) -> None:
         self._call = call
 
-    def remote(self, *arguments: object) -> "asyncio.Future[object]":
+    def remote(self, *arguments: object) -> asyncio.Future[object]:
         working = asyncio.ensure_future(self._call(*arguments))
         waiting = asyncio.ensure_future(_result_of(working))
         for each in (working, waiting):  # Callers may ignore the result of a call.
@@ -75,8 +75,8 @@ class _Method:
         return waiting
 
 
-async def _result_of(working: "asyncio.Future[object]") -> object:
-    """Wait without cancelling. From Python 3.14 on, `asyncio.shield` logs errors after that."""
+async def _result_of(working: asyncio.Future[object]) -> object:
+    """Wait without cancelling. `asyncio.shield` logs errors after that."""
     await asyncio.wait((working,))
     return working.result()
 

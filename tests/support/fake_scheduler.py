@@ -49,7 +49,7 @@ class Scheduler:
             if node.cpus
         }
 
-    def _make(self, bundles: list[object], **options: Any) -> "Group":
+    def _make(self, bundles: list[object], **options: Any) -> Group:
         self.requests.append(options | {"bundles": bundles})
         allowed = [
             each["ray.io/node-id"].removeprefix("in(").removesuffix(")").split(",")

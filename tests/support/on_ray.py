@@ -4,7 +4,7 @@ import asyncio
 import time
 from collections.abc import Callable, Coroutine, Iterable
 from functools import wraps
-from typing import Any, TypeVar
+from typing import Any
 
 import psutil
 import ray
@@ -17,8 +17,6 @@ from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig
 from tests.support.safety import assert_safe
-
-T = TypeVar("T")
 
 TIMEOUT_S = 120.0
 """Longest time that a test waits for an event. After that, it fails."""
@@ -40,7 +38,7 @@ def run_until_valid(backend: RayBackend, config: RunConfig) -> Ended:
     return ended
 
 
-def in_event_loop(work: Callable[..., Coroutine[Any, Any, T]]) -> Callable[..., T]:
+def in_event_loop[T](work: Callable[..., Coroutine[Any, Any, T]]) -> Callable[..., T]:
     """Turn a coroutine function into a function that runs it in a new event loop."""
 
     @wraps(work)

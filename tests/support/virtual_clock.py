@@ -5,10 +5,8 @@ import heapq
 from collections.abc import Callable, Coroutine
 from itertools import count
 from types import SimpleNamespace
-from typing import Any, TypeVar
+from typing import Any
 from unittest.mock import patch
-
-T = TypeVar("T")
 
 
 class VirtualTimer:
@@ -90,7 +88,7 @@ class VirtualEventLoop(asyncio.SelectorEventLoop):
         await super().shutdown_default_executor()
 
 
-def run_in_virtual_time(work: Coroutine[Any, Any, T]) -> T:
+def run_in_virtual_time[T](work: Coroutine[Any, Any, T]) -> T:
     """Run a coroutine in an event loop in virtual time."""
     without_real_timers = patch("actors.transport.alarm.TimerFile", side_effect=OSError)
     with without_real_timers, asyncio.Runner(loop_factory=VirtualEventLoop) as runner:

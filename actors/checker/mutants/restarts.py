@@ -164,7 +164,7 @@ def incarnations_not_recovered(
 @mutant(Paxos.on_prepare_ok, "promises", protocols=BOTH, replicas=(5,))
 def late_promise_counted(self: Paxos, sender: ReplicaId, message: PrepareOk, now: float) -> None:
     """A candidate counts a stale promise that arrives after the news of the restart (epoch)."""
-    known = list(map(max, message.epochs, self._epochs.vector()))
+    known = list(map(max, message.epochs, self._epochs.vector(), strict=True))
     late_promise_counted.original(self, sender, replace(message, epochs=known), now)
 
 

@@ -4,14 +4,12 @@ import random
 from collections.abc import Callable, Collection, Sequence
 from functools import cached_property, partial
 from itertools import permutations, product
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from actors.checker.attacks.steps import AttackSteps
 from actors.checker.nemesis.message_filters import MessageFault, MessageType, types_in_use
 from actors.protocols.types import NodeId, ReplicaId
 from actors.simulation.network import Pair
-
-_T = TypeVar("_T")
 
 TYPES_MAX = 3
 """How many types of messages a case loses or holds back, and how many it uses as triggers."""
@@ -41,7 +39,7 @@ class FaultKinds(AttackSteps):
         """The types of messages that this case loses or holds back."""
         return self._rng.sample(types_in_use(self._system.config), self._rng.randint(1, TYPES_MAX))
 
-    def _some_of(self, options: Sequence[_T]) -> list[_T]:
+    def _some_of[T](self, options: Sequence[T]) -> list[T]:
         return self._rng.sample(options, self._rng.randint(1, len(options)))
 
     # --- Faults of hosts ---

@@ -23,4 +23,7 @@ def has_hot_host(config: WorkloadConfig) -> bool:
 
 def uses_hot_host(fraction: float, clients: ArrayLike, sequences: ArrayLike) -> NDArray[np.bool_]:
     """Return whether each client sends its request with this sequence number to the hot host."""
-    return np.less(np.add(clients, sequences, dtype=float) * _STEP % 1, fraction)
+    is_hot: NDArray[np.bool_] = np.less(
+        np.add(clients, sequences, dtype=float) * _STEP % 1, fraction
+    )
+    return is_hot

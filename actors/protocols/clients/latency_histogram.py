@@ -40,12 +40,14 @@ def buckets_of(latencies_s: Floats) -> Buckets:
 
 def bucket_value_s(buckets: NDArray[np.integer]) -> Floats:
     """Return the geometric middle of each bucket, in seconds."""
-    return np.take(_MIDDLES_S, buckets)
+    middles_s: Floats = np.take(_MIDDLES_S, buckets)
+    return middles_s
 
 
 def bucket_end_s(buckets: NDArray[np.integer]) -> Floats:
     """Return the upper bound of each bucket, in seconds."""
-    return np.take(_ENDS_S, buckets)
+    ends_s: Floats = np.take(_ENDS_S, buckets)
+    return ends_s
 
 
 def merge(buckets: NDArray[np.integer], counts: Counts) -> Counts:

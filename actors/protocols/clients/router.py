@@ -322,7 +322,8 @@ class Router:
     def _clients_in_group(self) -> U32s:
         """Return this actor's clients whose last request belongs to this router's group."""
         share = self._requests.share
-        return _clients_where(self._is_in_group()[share]) + U32.type(share.start)
+        clients: U32s = _clients_where(self._is_in_group()[share]) + U32.type(share.start)
+        return clients
 
     def _repeat_latest(self, clients: U32s, hosts: Iterable[int]) -> None:
         """Send the latest request of these clients, if there are any, to each of the hosts.

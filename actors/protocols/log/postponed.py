@@ -7,12 +7,9 @@ A kept proposal is no vote, and is in no promise. For safety, it is merely a del
 """
 
 from collections import deque
-from typing import Generic, TypeVar
 
 from actors.protocols.config import Config
 from actors.protocols.log.log import ENTRY_BYTES
-
-Item = TypeVar("Item")
 
 
 def postponed_bytes_max(config: Config) -> int:
@@ -20,7 +17,7 @@ def postponed_bytes_max(config: Config) -> int:
     return max(config.retained_log_bytes_max, config.frame_bytes_max)
 
 
-class Postponed(Generic[Item]):
+class Postponed[Item]:
     """A queue of up to `postponed_bytes_max`."""
 
     def __init__(self, config: Config) -> None:

@@ -24,7 +24,6 @@ A coordinator of S-Paxos repeats batches only within its host, so it needs none 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from math import inf
-from typing import Generic, TypeVar
 
 from actors.protocols.log.peers import Peers
 from actors.protocols.messages import Probe, ProbeReply
@@ -39,8 +38,6 @@ RELAY_HOPS = 4
 
 _GOLDEN_RATIO = (1 + 5**0.5) / 2
 """The fractional parts of its multiples have no period. They make the probes irregular."""
-
-Key = TypeVar("Key")
 
 
 class RetransmissionTimeout:
@@ -92,7 +89,7 @@ class Unanswered:
     is_probed: bool = False
 
 
-class Retransmitter(Generic[Key]):
+class Retransmitter[Key]:
     """Decides when messages of one kind are due. Call `due` when the `timer` expires."""
 
     def __init__(self, timer: str, min_ms: float, peers: Peers, out: EffectBuffer) -> None:

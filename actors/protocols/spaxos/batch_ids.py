@@ -31,7 +31,7 @@ class SequenceSet:
         self.contiguous_up_to = 0
         self._sparse: set[int] = set()
 
-    def copy(self) -> "SequenceSet":
+    def copy(self) -> SequenceSet:
         """Return an independent copy."""
         other = SequenceSet()
         other.contiguous_up_to = self.contiguous_up_to
@@ -59,7 +59,7 @@ class SequenceSet:
             self.contiguous_up_to += 1
             self._sparse.remove(self.contiguous_up_to)
 
-    def update(self, other: "SequenceSet") -> None:
+    def update(self, other: SequenceSet) -> None:
         """Add all sequences of another set."""
         self._sparse |= other._sparse
         self.contiguous_up_to = max(self.contiguous_up_to, other.contiguous_up_to)
@@ -71,7 +71,7 @@ class SequenceSet:
         return self.contiguous_up_to, sorted(self._sparse)
 
     @classmethod
-    def from_ranges(cls, contiguous_up_to: int, sparse: list[int]) -> "SequenceSet":
+    def from_ranges(cls, contiguous_up_to: int, sparse: list[int]) -> SequenceSet:
         """Create a set from the result of `to_ranges`."""
         sequences = cls()
         sequences.contiguous_up_to = contiguous_up_to

@@ -172,7 +172,7 @@ class OrderingLayer(LogReplica):
                 return
             self.ordering.propose(encode_ids(batches), self._now)
 
-    def _rebuild_proposed(self) -> "defaultdict[int, SequenceSet]":
+    def _rebuild_proposed(self) -> defaultdict[int, SequenceSet]:
         """Return the ids that are ordered, or proposed again by this new leader."""
         proposed = defaultdict(
             SequenceSet, {origin: ordered.copy() for origin, ordered in self._ordered.items()}

@@ -48,7 +48,7 @@ class Operations(NamedTuple):
         """All columns, of whatever type."""
         return self
 
-    def take(self, rows: NDArray[Any]) -> "Operations":
+    def take(self, rows: NDArray[Any]) -> Operations:
         """Return some rows, by their numbers or by a mask."""
         return Operations(*(column[rows] for column in self.columns))
 

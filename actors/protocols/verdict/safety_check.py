@@ -42,7 +42,7 @@ class ExecutionSummary:
     """A checksum of the stored replies, and of the service's snapshot if it is canonical."""
 
     @classmethod
-    def of(cls, host: ReplicaId, executor: Executor, group: int = 0) -> "ExecutionSummary":
+    def of(cls, host: ReplicaId, executor: Executor, group: int = 0) -> ExecutionSummary:
         """Return the summary of a replica."""
         return cls(
             host,

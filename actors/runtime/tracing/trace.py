@@ -26,12 +26,12 @@ class Marks(NamedTuple):
     """The host that passed the milestone. For a client, the host at the other end."""
     at: Floats
 
-    def take(self, rows: Rows) -> "Marks":
+    def take(self, rows: Rows) -> Marks:
         """Return the chosen rows, by index or by mask."""
         return Marks._make(column[rows] for column in self)
 
     @staticmethod
-    def concatenate(parts: Sequence["Marks"]) -> "Marks":
+    def concatenate(parts: Sequence[Marks]) -> Marks:
         """Join any number of tables."""
         return Marks._make(map(np.concatenate, zip(NO_MARKS, *parts, strict=True)))
 

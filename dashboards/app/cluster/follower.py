@@ -67,7 +67,7 @@ class Follower:
         while not self._is_closing.is_set():
             try:
                 return self._follow()
-            except (FolderInUse, _ClosingError):  # The former if another command holds the folder.
+            except FolderInUse, _ClosingError:  # The former if another command holds the folder.
                 pass
             except Exception as error:  # Otherwise the job would seem to run forever.
                 if not isinstance(error, InputError | ConnectionFailed | OSError):

@@ -79,7 +79,7 @@ class Origin(NamedTuple):
             return [] if value == getattr(DEFAULTS, key) else [value]
         return link_rate.rates_of(self.suite) if key == LINK else self.suite.values_of(key)
 
-    def with_changes(self, changes: Mapping[str, str]) -> "Origin":
+    def with_changes(self, changes: Mapping[str, str]) -> Origin:
         """Return the origin with other entries, which also replace the settings of its cases.
 
         So a change has the effect of `--set`, except that `peak` keeps a suite's automatic load.

@@ -143,7 +143,7 @@ def _page(results: ResultIndex, folder: str, run_id: str) -> Iterator[Any]:
 # --- Heading and links --------------------------------------------------------------------------
 
 
-def _heading(run: "pd.Series[Any]", folder: str) -> Any:
+def _heading(run: pd.Series[Any], folder: str) -> Any:
     case = f"{run['case']}, " if run["case"] else ""
     where = backends(pd.DataFrame([run]))
     about = dmc.Text(f"{case}{repeat_name(run['repeat'])}, {where}, of {folder}", c="dimmed")
@@ -288,7 +288,7 @@ def _figures(own: Sweep, tables_over_time: Mapping[str, pd.DataFrame]) -> Iterat
         yield graph_of("distribution", latency_distribution, run, latency, timeline)
 
 
-def _events_table(run: "pd.Series[Any]", events: pd.DataFrame) -> Any:
+def _events_table(run: pd.Series[Any], events: pd.DataFrame) -> Any:
     rows = []
     for event in events_in_window(as_run(run), events):
         duration_s = event.ended_s - event.time_s
@@ -300,7 +300,7 @@ def _events_table(run: "pd.Series[Any]", events: pd.DataFrame) -> Any:
 # --- Configuration ------------------------------------------------------------------------------
 
 
-def _configuration(run: "pd.Series[Any]", chosen: Collection[str]) -> Any:
+def _configuration(run: pd.Series[Any], chosen: Collection[str]) -> Any:
     """Return folded tables with the settings of a run, and with all that it has recorded."""
     asked, by_paxoscope, unchanged = [], [], []
     for key, default in msgspec.structs.asdict(RunConfig()).items():
@@ -330,7 +330,7 @@ def _configuration(run: "pd.Series[Any]", chosen: Collection[str]) -> Any:
     return dmc.Accordion(items, multiple=True, value=[open_title], className="card", p=0)
 
 
-def _columns_table(run: "pd.Series[Any]", keys: Sequence[str]) -> Any:
+def _columns_table(run: pd.Series[Any], keys: Sequence[str]) -> Any:
     """Return a table with the names and the values of some columns of a run."""
     rows = []
     for key in keys:

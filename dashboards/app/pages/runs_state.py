@@ -49,7 +49,7 @@ class RunsState:
         return f"?{urlencode(chosen, doseq=True)}" if chosen else ""
 
     @classmethod
-    def from_query(cls, query: str) -> "RunsState":
+    def from_query(cls, query: str) -> RunsState:
         """Return the state that a link describes. Defaults replace invalid values."""
         try:
             parameters = parse_qs(query.removeprefix("?"), max_num_fields=1000)
@@ -58,7 +58,7 @@ class RunsState:
         return cls.of(parameters)
 
     @classmethod
-    def of(cls, choices: Mapping[str, Any]) -> "RunsState":
+    def of(cls, choices: Mapping[str, Any]) -> RunsState:
         """Return the state with these fields, each a text or a list. Invalid ones are left out."""
         allowed: dict[str, Collection[str]] = {
             "x_axis": {*METRICS, *KEYS},

@@ -24,7 +24,7 @@ _GROUP_NAME_MAX = 36
 """Longer names of groups are shortened to this many characters."""
 
 
-def group_names(names: "pd.Series[str]") -> "pd.Series[str]":
+def group_names(names: pd.Series[str]) -> pd.Series[str]:
     """Shorten and escape users' texts for the column `group`. Different texts stay different."""
     distinct = names.unique()
     labels = [figure_text(name) or "none" for name in shorten_apart(distinct, _GROUP_NAME_MAX)]

@@ -42,7 +42,7 @@ class Area(NamedTuple):
     top: float
     height: float
 
-    def part(self, start: float, end: float) -> "Area":
+    def part(self, start: float, end: float) -> Area:
         """Return the part between two shares of this area's width."""
         width = self.right - self.left
         return self._replace(left=self.left + start * width, right=self.left + end * width)
@@ -105,7 +105,7 @@ def flow(figure: go.Figure, width_pixels: float) -> go.Figure:
 
     for trace in figure.data:
         key = "base" if trace.type == "bar" else "x"
-        trace[key], trace.y = zip(*map(moved, trace[key], trace.y), strict=True)
+        trace[key], trace.y = zip(*map(moved, trace[key], trace.y, strict=True), strict=True)
     return figure.update_layout(
         xaxis_range=[0, max(columns, width_pixels / grid.width_max)],
         yaxis_range=[rows * grid.height, 0],

@@ -37,7 +37,7 @@ def marks(
             continue
         lines = (_as_drawn(line, start, end, x_axis, y_axis) for line in (one, other))
         if crossing := _first_intersection(*lines):
-            x, y = map(_value_at, (x_axis, y_axis), crossing)
+            x, y = map(_value_at, (x_axis, y_axis), crossing, strict=True)
             cross = guide([x], [y], NAME, marker=_CROSS).update(meta=NAME, showlegend=False)
             yield cross.to_plotly_json()
 

@@ -172,7 +172,7 @@ def at_lowest_load(table: pd.DataFrame) -> pd.DataFrame:
     return table[is_lowest].assign(peak_role="")
 
 
-def varies(column: "pd.Series[Any]") -> bool:
+def varies(column: pd.Series[Any]) -> bool:
     """Return whether a nonempty column has several values. Much faster than `nunique`."""
     return bool((column != column.iloc[0]).any())
 

@@ -73,7 +73,7 @@ class View:
         given = {each.name: options.pop(each.name, None) for each in fields(cls)}
         return cls(**{name: value for name, value in given.items() if value is not None})
 
-    def is_shown(self, table: pd.DataFrame) -> "np.ndarray[Any, np.dtype[np.bool_]]":
+    def is_shown(self, table: pd.DataFrame) -> np.ndarray[Any, np.dtype[np.bool_]]:
         """Return whether each run or point passes `where`. Raises InputError if none does."""
         shown = np.ones(len(table), bool)
         if not self.where:
@@ -104,7 +104,7 @@ def _as_tuple(values: object) -> tuple[Any, ...]:
     return (values,)
 
 
-def _has_value(key: str, column: "pd.Series[Any]", wanted: object) -> Any:
+def _has_value(key: str, column: pd.Series[Any], wanted: object) -> Any:
     """Return a mask of the rows with the wanted value. Raises InputError if there are none."""
     known = sorted(column.unique().tolist())
     equal = [value for value in known if _is_spelled(value, wanted)]

@@ -49,7 +49,7 @@ class FigureChoice(NamedTuple):
     plot: theme.FigureType[...]
     options: Mapping[str, Any] = {}
 
-    def with_options(self, **options: object) -> "FigureChoice":
+    def with_options(self, **options: object) -> FigureChoice:
         """Return the same figure with further arguments."""
         return self._replace(options={**self.options, **options})
 

@@ -13,7 +13,7 @@ import re
 import zlib
 from collections.abc import Callable, Iterable, Mapping
 from functools import update_wrapper
-from typing import Any, Generic, NamedTuple, ParamSpec
+from typing import Any, NamedTuple
 
 import numpy as np
 import pandas as pd
@@ -30,8 +30,6 @@ from experiments.storage import (
     protocol_name,
 )
 from experiments.text import figure_text, measure_text, shorten
-
-P = ParamSpec("P")
 
 FONT = "Inter, system-ui, -apple-system, 'Segoe UI', Roboto, 'Helvetica Neue', Arial, sans-serif"
 
@@ -266,7 +264,7 @@ def _never(_points: pd.DataFrame) -> bool:
     return False
 
 
-class FigureType(Generic[P]):
+class FigureType[**P]:
     """A function that draws a figure from tables, with a title and a description for readers."""
 
     __name__: str
@@ -301,7 +299,7 @@ class FigureType(Generic[P]):
         return self._draw(*args, **kwargs)
 
 
-def plot(
+def plot[**P](
     title: str,
     description: str,
     caption: str = "",
@@ -342,7 +340,7 @@ def add_placeholder_text(drawing: go.Figure, text: str, row: int, column: int) -
 # --- Axes ---------------------------------------------------------------------------------------
 
 
-def categories(names: "pd.Series[str]") -> dict[str, Any]:
+def categories(names: pd.Series[str]) -> dict[str, Any]:
     """Return an axis with names in this order, even if they look like numbers or dates."""
     array = names.unique().tolist()
     return {**CATEGORY_AXIS, "categoryorder": "array", "categoryarray": array}

@@ -143,7 +143,7 @@ class _Extent(NamedTuple):
     start: float
     end: float
 
-    def is_too_close_to(self, other: "_Extent") -> bool:
+    def is_too_close_to(self, other: _Extent) -> bool:
         """Return whether two labels would overlap, or leave too small a gap."""
         return (
             self.level == other.level

@@ -58,7 +58,7 @@ class Event(NamedTuple):
     """The value of the column `event`, such as "kill" or "view"."""
 
 
-def has_faults(runs: pd.DataFrame) -> "pd.Series[bool]":
+def has_faults(runs: pd.DataFrame) -> pd.Series[bool]:
     """Return for each run whether it has a fault schedule."""
     return runs["faults"].str.strip() != ""
 

@@ -77,7 +77,7 @@ class TimePanel(NamedTuple):
     "and dotted lines mark its effects. Click a legend entry to show or hide its lines.",
 )
 def run_over_time(
-    run: "pd.Series[Any]",
+    run: pd.Series[Any],
     timeline: pd.DataFrame,
     latency: pd.DataFrame,
     counters: pd.DataFrame,
@@ -104,7 +104,7 @@ def run_over_time(
 
 
 def _mark_events_and_phases(
-    figure: go.Figure, run: "pd.Series[Any]", events: pd.DataFrame, end_s: float, panel_count: int
+    figure: go.Figure, run: pd.Series[Any], events: pd.DataFrame, end_s: float, panel_count: int
 ) -> None:
     """Label the events above the first panel, and shade warm-up, cool-down and faults in all."""
     # With a measurement window from 0 to the end, no event is left out, and times count from 0.
@@ -130,7 +130,7 @@ def _mark_events_and_phases(
 
 
 def _client_panels(
-    run: "pd.Series[Any]", timeline: pd.DataFrame, latency: pd.DataFrame, counters: pd.DataFrame
+    run: pd.Series[Any], timeline: pd.DataFrame, latency: pd.DataFrame, counters: pd.DataFrame
 ) -> list[TimePanel]:
     """Return the left column: throughput, latency, unanswered requests, and the backlog."""
     replies = replies_by_bin(timeline, 0.0, float(timeline["time_s"].max()))
@@ -158,7 +158,7 @@ def _client_panels(
 
 
 def _unanswered_lines(
-    run: "pd.Series[Any]", timeline: pd.DataFrame, counters: pd.DataFrame
+    run: pd.Series[Any], timeline: pd.DataFrame, counters: pd.DataFrame
 ) -> list[go.Scatter]:
     """Return lines with the number of unanswered requests, by where they wait."""
     by_bin = timeline.groupby("time_s")[["outstanding", "waiting"]].sum()
@@ -170,7 +170,7 @@ def _unanswered_lines(
     return _dashed_lines(run, counts_by_name)
 
 
-def _backlog_lines(run: "pd.Series[Any]", counters: pd.DataFrame) -> list[go.Scatter]:
+def _backlog_lines(run: pd.Series[Any], counters: pd.DataFrame) -> list[go.Scatter]:
     """Return lines for the ordering and execution backlogs, as the maximum over hosts."""
     names = {
         "open_instances": "open instances",
@@ -182,7 +182,7 @@ def _backlog_lines(run: "pd.Series[Any]", counters: pd.DataFrame) -> list[go.Sca
 
 def _gauge(
     counters: pd.DataFrame, column: str, over_actors: Literal["sum", "max"]
-) -> "pd.Series[float]":
+) -> pd.Series[float]:
     """Return the sum or maximum of a gauge over the actors of all hosts, at the end of each bin."""
     # Unlike a look-up, `reindex` allows for a column that these counters lack.
     samples = _host_counters(counters.reindex(columns=["host", "actor", "bin", column])).dropna()
@@ -203,7 +203,7 @@ def _host_counters(counters: pd.DataFrame) -> pd.DataFrame:
     return counters[counters["host"] >= 0]
 
 
-def _host_panels(run: "pd.Series[Any]", counters: pd.DataFrame, end_s: float) -> list[TimePanel]:
+def _host_panels(run: pd.Series[Any], counters: pd.DataFrame, end_s: float) -> list[TimePanel]:
     """Return the right column: the CPU, the network and the send queues of each host."""
     counters = with_interface_traffic(counters)
     used = usage_by_host(counters, *measured_window(as_run(run)))
@@ -243,7 +243,7 @@ def _host_panels(run: "pd.Series[Any]", counters: pd.DataFrame, end_s: float) ->
 
 
 def _group_panels(
-    run: "pd.Series[Any]", counters: pd.DataFrame
+    run: pd.Series[Any], counters: pd.DataFrame
 ) -> Iterator[tuple[TimePanel, TimePanel]]:
     """Yield a row of panels if the run has several groups.
 
@@ -261,7 +261,7 @@ def _group_panels(
 
 def _rates_by_host(
     counters: pd.DataFrame, column: str, factor: float, end_s: float
-) -> dict[int, "pd.Series[float]"]:
+) -> dict[int, pd.Series[float]]:
     """Return each host's counter rate per second in each bin, times `factor`."""
     edges_s: _Floats = np.arange(round(end_s / BIN_S) + 1) * np.float64(BIN_S)
     middles_s = edges_s[1:] - BIN_S / 2
@@ -325,7 +325,7 @@ def _axis(panel: TimePanel, positive_values: _Floats, highest: float) -> dict[st
 
 
 def _host_lines(
-    run: "pd.Series[Any]", leads: dict[int, bool], by_host: dict[int, "pd.Series[float]"]
+    run: pd.Series[Any], leads: dict[int, bool], by_host: dict[int, pd.Series[float]]
 ) -> list[go.Scatter]:
     """Return one line per host. The leader's line is highlighted, and all others look the same."""
     leaders = [host for host in by_host if leads.get(host)]
@@ -345,9 +345,7 @@ def _host_lines(
     return lines
 
 
-def _dashed_lines(
-    run: "pd.Series[Any]", by_name: dict[str, "pd.Series[float]"]
-) -> list[go.Scatter]:
+def _dashed_lines(run: pd.Series[Any], by_name: dict[str, pd.Series[float]]) -> list[go.Scatter]:
     """Return a line for each series that has values, each in another line style."""
     nonempty = {name: values for name, values in by_name.items() if len(values)}
     return [

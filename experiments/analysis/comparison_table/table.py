@@ -75,11 +75,11 @@ class Row:
     peak: Cell = field(init=False)
     """The highest throughput, whatever its latency."""
     p99_limit_ms: float = 0.0
-    loads: Sequence["Row"] = ()
+    loads: Sequence[Row] = ()
     """The rows that are folded into this one."""
-    baseline: "Row | None" = field(default=None, repr=False)
+    baseline: Row | None = field(default=None, repr=False)
     """The first protocol's row with the same settings; None for that row itself."""
-    origin: "Row | None" = field(default=None, repr=False)
+    origin: Row | None = field(default=None, repr=False)
     """The same protocol's row at the first subject value; None for that row itself."""
 
     def __post_init__(self) -> None:
@@ -139,7 +139,7 @@ class Row:
     def _at_reference_rate(self) -> list[Point]:
         return [point for point in self.points if point.get(_AT_REFERENCE_RATE)]
 
-    def ratio(self, other: "Row | None", measure: str) -> Ratio | None:
+    def ratio(self, other: Row | None, measure: str) -> Ratio | None:
         """Return a measure relative to another row, if the two can be compared."""
         if other is None:
             return None
@@ -362,4 +362,4 @@ class ComparisonTable:
             distinct = {place[index] for place in places}
             values = sorted(distinct, key=suite_order.sort_key(self.points, key))
             ranks.append({value: rank for rank, value in enumerate(values)})
-        return sorted(places, key=lambda place: list(map(dict.get, ranks, place)))
+        return sorted(places, key=lambda place: list(map(dict.get, ranks, place, strict=True)))

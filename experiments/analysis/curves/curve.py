@@ -103,7 +103,7 @@ class Curve:
             crossing = self._crossing(limit_ms)
         return WithinLimit(self._highest(met, limit_ms), missed_rps, crossing)
 
-    def against(self, other: "Curve") -> MedianLead | None:
+    def against(self, other: Curve) -> MedianLead | None:
         """Return which curve has the lower median where, among the rates that both sustain."""
         others = {each[OFFERED]: each for each in other.sustained if _is_steady(each)}
         return median_lead(

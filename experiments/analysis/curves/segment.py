@@ -35,7 +35,7 @@ class Segment(NamedTuple):
     upper: Point
     peak_rps: float
 
-    def at(self, rate_rps: float, *wider: "Segment") -> Point:
+    def at(self, rate_rps: float, *wider: Segment) -> Point:
         """Return an interpolated point. Its settings and its bottleneck are the nearer end's.
 
         Each `wider` segment skips one end of this one, and so shows how much the curve bends.
@@ -83,7 +83,7 @@ class Segment(NamedTuple):
         start, end = _measured(self.lower, measure), _measured(self.upper, measure)
         return math.log(end / start) if start > 0 and end > 0 else math.nan
 
-    def _error(self, measure: str, share: float, wider: tuple["Segment", ...]) -> float:
+    def _error(self, measure: str, share: float, wider: tuple[Segment, ...]) -> float:
         """Return the standard error of the logarithm of an interpolated value.
 
         The error of the shape is 0 at the ends. Halfway, it is the largest of: the noise, what a

@@ -50,7 +50,7 @@ class Estimate(NamedTuple):
     is_interpolated: bool = False
 
     @classmethod
-    def of(cls, point: RunOrPoint, measure: str) -> "Estimate":
+    def of(cls, point: RunOrPoint, measure: str) -> Estimate:
         """Return a measure of a run or a point, with its bound."""
         if has_no_steady_value(point, measure):
             return cls(math.nan, math.nan, math.nan, is_overloaded=True)
@@ -118,7 +118,7 @@ class Estimate(NamedTuple):
         """Return a ratio as the percentage by which it exceeds 1."""
         return self.converted(lambda times: 100 * (times - 1))
 
-    def over(self, divisor: "Estimate") -> "Estimate":
+    def over(self, divisor: Estimate) -> Estimate:
         """Divide by a positive estimate. The interval is the widest that the ends allow.
 
         Dividing by a lower bound gives an upper bound, so the ratio of two lower bounds is unknown.

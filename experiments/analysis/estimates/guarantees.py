@@ -22,7 +22,7 @@ class Guarantees(NamedTuple):
     """Whether all requests are in one log."""
 
     @classmethod
-    def of(cls, variant: Variant, replicas: int) -> "Guarantees":
+    def of(cls, variant: Variant, replicas: int) -> Guarantees:
         """Return what a protocol with its groups guarantees on `replicas` hosts."""
         PROTOCOLS.built_in()  # This imports the protocols, which `quorums_of` does not.
         config = Config(**variant._asdict(), replicas=replicas)

@@ -86,7 +86,7 @@ class Noise(NamedTuple):
         return math.sqrt(self.variance) + self.reach_share / 2
 
     @classmethod
-    def of(cls, point: RunOrPoint, measure: str) -> "Noise":
+    def of(cls, point: RunOrPoint, measure: str) -> Noise:
         """Return the noise of a measure. A row without the columns of `priors` counts as random."""
         columns: Any = point
         if measure in columns.get(READING_ERRORS, ()):
@@ -142,13 +142,15 @@ def with_pooled_prior(points: pd.DataFrame) -> pd.DataFrame:
     pool = known[has_spread & (known[prior_column] == PRIOR_SHARE) & ~(known["disturbance"] > 1)]
     if len(pool) < 2:
         return points
-    squares = np.array(list(map(_sum_of_squares, pool[low], pool[high], pool["repeats"])))
+    squares = np.array(
+        list(map(_sum_of_squares, pool[low], pool[high], pool["repeats"], strict=True))
+    )
     freedom = pool["repeats"] - 1
     variances = (PRIOR_SHARE**2 + squares.sum() - squares) / (1 + freedom.sum() - freedom)
     return points.assign(**{prior_column: (variances**0.5).combine_first(known[prior_column])})
 
 
-def priors(runs: pd.DataFrame) -> dict[str, "pd.Series[float]"]:
+def priors(runs: pd.DataFrame) -> dict[str, pd.Series[float]]:
     """Return each run's assumed noise; nothing if the table lacks their settings.
 
     No machine disturbs a simulation, so one without faults shows its own noise. A deterministic
@@ -166,10 +168,10 @@ def priors(runs: pd.DataFrame) -> dict[str, "pd.Series[float]"]:
         runs["arrival_rate_rps"] > 0
     )
 
-    def where_shown(share: "pd.Series[float]") -> "pd.Series[float]":
+    def where_shown(share: pd.Series[float]) -> pd.Series[float]:
         return share.clip(lower=SIMULATED_PRIOR_SHARE_MIN).where(shows_noise).fillna(noise_share)
 
-    def of_tail(share: "pd.Series[float]") -> "pd.Series[float]":
+    def of_tail(share: pd.Series[float]) -> pd.Series[float]:
         is_constant = evidence["latency_ms_p999"] == evidence["latency_ms_p50"]
         return where_shown(share.mask(share.isna() & is_constant, 0.0)).clip(lower=share)
 
@@ -184,40 +186,40 @@ def priors(runs: pd.DataFrame) -> dict[str, "pd.Series[float]"]:
     }
 
 
-def _throughput_noise_share(runs: pd.DataFrame) -> "pd.Series[float]":
+def _throughput_noise_share(runs: pd.DataFrame) -> pd.Series[float]:
     """Return each run's largest throughput error; nan if the run is too short."""
     error_share = _ERROR_FACTOR * runs["throughput_error_share"]
     counting_share = runs["completed"].clip(lower=1) ** -0.5  # For Poisson arrivals.
     return error_share.clip(lower=np.fmax(runs["burst_share"], counting_share))
 
 
-def _latency_noise_share(runs: pd.DataFrame) -> "pd.Series[float]":
+def _latency_noise_share(runs: pd.DataFrame) -> pd.Series[float]:
     """Return less than the usual prior if nearly all requests of a run take about equally long."""
     tail_share = runs["latency_ms_p99"] / runs["latency_ms_p50"] - 1
     return PRIOR_SHARE * tail_share.clip(upper=1)
 
 
-def _p99_noise_share(runs: pd.DataFrame) -> "pd.Series[float]":
+def _p99_noise_share(runs: pd.DataFrame) -> pd.Series[float]:
     """Return the standard error behind each run's p99 interval, without the bucket rounding."""
     return _standard_error(runs["p99_interval_share"].map(math.log1p))
 
 
-def _tail_noise_share(runs: pd.DataFrame, measure: str) -> "pd.Series[float]":
+def _tail_noise_share(runs: pd.DataFrame, measure: str) -> pd.Series[float]:
     """Return the standard error behind each run's interval of another tail percentile."""
     low, high = INTERVAL_COLUMNS[measure]
     return _standard_error((runs[high] / runs[low]).map(math.log) / 2)
 
 
-def _standard_error(reach: "pd.Series[float]") -> "pd.Series[float]":
+def _standard_error(reach: pd.Series[float]) -> pd.Series[float]:
     """Return the standard error behind the half-width of a run's interval of a log latency."""
     return (reach - BUCKET_WIDTH).round(6).clip(lower=0) / float(student_t_975(BLOCKS - 1))
 
 
-def were_random(runs: pd.DataFrame) -> "pd.Series[bool]":
+def were_random(runs: pd.DataFrame) -> pd.Series[bool]:
     """Return whether each run depended on its seed, by the rules of the release that stored it."""
     settings = zip(*(runs[key].tolist() for key in _SETTINGS), strict=True)
     has_new_leader = (runs["leader_changes"] > 0).tolist()
-    verdicts = map(_was_random, settings, runs["revision"].tolist(), has_new_leader)
+    verdicts = map(_was_random, settings, runs["revision"].tolist(), has_new_leader, strict=True)
     return pd.Series(list(verdicts), runs.index, dtype=bool)
 
 
@@ -226,7 +228,8 @@ def _was_random(values: tuple[Any, ...], revision: int, has_new_leader: bool) ->
     settings = dict(zip(_SETTINGS, values, strict=True))
     protocol = Variant.named(settings["protocol"]).protocol
     options = revision_of(revision).options_today(protocol, settings["protocol_options"])
-    config = RunConfig(**settings | {"protocol": protocol, "protocol_options": options})
+    settings.update(protocol=protocol, protocol_options=options)
+    config = RunConfig(**settings)
     return is_random(config, leader_changes=has_new_leader)
 
 

@@ -119,7 +119,7 @@ def medians(rows: pd.DataFrame, keys: Iterable[str], columns: Iterable[str]) -> 
 
 
 def _order_statistics(
-    numbers: pd.DataFrame, point_id: "pd.Series[int]"
+    numbers: pd.DataFrame, point_id: pd.Series[int]
 ) -> tuple[pd.DataFrame, pd.DataFrame]:
     """Return the lower and the upper end of the confidence interval of each point's median.
 
@@ -137,8 +137,8 @@ def _order_statistics(
 def _reach_with_precision(
     rows: pd.DataFrame,
     numbers: pd.DataFrame,
-    point_id: "pd.Series[int]",
-    has_precision: "pd.Series[bool]",
+    point_id: pd.Series[int],
+    has_precision: pd.Series[bool],
 ) -> pd.DataFrame:
     """Return the interval half-widths, for the points that have a precision."""
     by_point = numbers.groupby(point_id)
@@ -153,7 +153,7 @@ def _reach_with_precision(
 
 
 def _with_caveats(
-    points: pd.DataFrame, rows: pd.DataFrame, point_id: "pd.Series[int]"
+    points: pd.DataFrame, rows: pd.DataFrame, point_id: pd.Series[int]
 ) -> pd.DataFrame:
     """Add the bottleneck and the latency caveats of the repeats to each point.
 

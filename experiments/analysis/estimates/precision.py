@@ -106,7 +106,10 @@ def reaches_apart(medians: ArrayLike, reaches: ArrayLike, asked_share: float) ->
     overlap = reaches.sum(axis=-1, keepdims=True) > distance
     is_undecided = are_exact & overlap & (distance > asked_reach.max(axis=-1, keepdims=True))
     reach_of_other = reaches[..., ::-1]
-    return np.where(is_undecided, np.maximum(distance / 2, distance - reach_of_other), math.inf)
+    needed: Floats = np.where(
+        is_undecided, np.maximum(distance / 2, distance - reach_of_other), math.inf
+    )
+    return needed
 
 
 is_given = offered_load.answers_offered_rate

@@ -16,7 +16,7 @@ RATE_GAP = "rate_gap"
 """The column of points that has the `rate_gaps` of at least half of their repeats, or else 0."""
 
 
-def rate_gaps(runs: pd.DataFrame) -> "pd.Series[float]":
+def rate_gaps(runs: pd.DataFrame) -> pd.Series[float]:
     """Return 1 for a throughput far above the offered rate, -1 for one far below, and else 0.
 
     "Far" allows for random arrivals. Any gap in a run with faults is their effect, and gets 0.

@@ -8,7 +8,7 @@ throughput is better, and less of any other measure. A check with its own thresh
 import math
 from collections.abc import Iterable
 from enum import Enum, auto
-from typing import NamedTuple, Self, TypeVar
+from typing import NamedTuple, Self
 
 from experiments.analysis.estimates.cell import WARNED, Cell
 from experiments.analysis.estimates.duets import measure_to_compare
@@ -24,8 +24,6 @@ TIE_SHARE = 0.1
 
 TIE = "\N{ALMOST EQUAL TO}"
 INCONCLUSIVE = "?"
-
-AnyRow = TypeVar("AnyRow", bound=RunOrPoint)
 
 
 class Verdict(Enum):
@@ -167,12 +165,12 @@ def judge(times: Estimate, tie_share: float = TIE_SHARE) -> Verdict:
     return Verdict.BETTER if times.value > 1 else Verdict.WORSE
 
 
-def ranked(points: Iterable[AnyRow], measure: str) -> list[AnyRow]:
+def ranked[AnyRow: RunOrPoint](points: Iterable[AnyRow], measure: str) -> list[AnyRow]:
     """Return points from the best to the worst. Points without a value come last."""
     return sorted(points, key=lambda point: _rank(Estimate.of(point, measure), measure))
 
 
-def leading(points: Iterable[AnyRow], measure: str) -> list[AnyRow]:
+def leading[AnyRow: RunOrPoint](points: Iterable[AnyRow], measure: str) -> list[AnyRow]:
     """Return the best point, followed by all that are not clearly behind it."""
     best, *others = ranked(points, measure)
     ratios = ((point, compare(best, point, measure)) for point in others)

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 
 from experiments.analysis.estimates.cell import Cell, with_disturbance
 from experiments.analysis.estimates.estimate import Estimate
-from experiments.analysis.estimates.ratio import AnyRow, Ratio
+from experiments.analysis.estimates.ratio import Ratio
 from experiments.metrics.bottlenecks.detection import AT_CAPACITY_SHARE
 from experiments.schema.bottleneck import (
     BURST_FACTOR,
@@ -34,7 +34,7 @@ def speedup(row: RunOrPoint, baseline: RunOrPoint) -> Ratio:
     return Ratio.of(peak_cell(row), peak_cell(baseline))
 
 
-def best_of(points: Sequence[AnyRow]) -> AnyRow:
+def best_of[AnyRow: RunOrPoint](points: Sequence[AnyRow]) -> AnyRow:
     """Return the point that stands for the highest throughput of one protocol.
 
     `points` differ in their load. A peak is preferred to a slightly higher throughput, to a burst

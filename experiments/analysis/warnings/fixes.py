@@ -35,7 +35,7 @@ class Fix(NamedTuple):
             for key, value in self.change.items()
         )
 
-    def keeping_axes(self, runs: pd.DataFrame) -> "Fix":
+    def keeping_axes(self, runs: pd.DataFrame) -> Fix:
         """Return a fix that adds its numbers to the suite's axes, which `--set` would replace."""
         change = dict(self.change)
         for key in change.keys() & suite_order.named_by_suite(runs).axes:

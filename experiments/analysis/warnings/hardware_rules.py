@@ -23,7 +23,7 @@ EXCESS_QUOTA_SHARE_MAX = 0.2
 """How far a host may exceed its soft quota before its throughput means another quota's."""
 
 
-def _is_bound_by_shared_machine(runs: pd.DataFrame) -> "pd.Series[bool]":
+def _is_bound_by_shared_machine(runs: pd.DataFrame) -> pd.Series[bool]:
     is_saturated = runs["machine_share"] >= REAL_SATURATED_SHARE
     # A host that uses up its quota has got all that it was meant to have.
     lacks_cores = (runs["limited_by"] == Cause.CPU) & ~(runs["throttled_share"] > 0)
@@ -33,12 +33,12 @@ def _is_bound_by_shared_machine(runs: pd.DataFrame) -> "pd.Series[bool]":
     return is_bound & is_on_one_machine & ~_has_starved_host(runs)
 
 
-def _has_starved_host(runs: pd.DataFrame) -> "pd.Series[bool]":
+def _has_starved_host(runs: pd.DataFrame) -> pd.Series[bool]:
     is_starved = runs["lost_quota_share"] > LOST_QUOTA_SHARE_MAX
     return is_starved & (runs["limited_by"] != Cause.OFFERED_RATE)
 
 
-def _has_contended_core(runs: pd.DataFrame) -> "pd.Series[bool]":
+def _has_contended_core(runs: pd.DataFrame) -> pd.Series[bool]:
     has_own_machine = (runs["own_node"] > 0) & (runs["machines"] >= runs["nodes"])
     leaves_core_for_clients = runs["replicas"] * runs["cores_per_host"] < runs["cores"]
     # The actor beside an external system's server waits for that server.
@@ -47,7 +47,7 @@ def _has_contended_core(runs: pd.DataFrame) -> "pd.Series[bool]":
     return waits & needs_core & (has_own_machine | leaves_core_for_clients)
 
 
-def _overflows_capped_buffer(runs: pd.DataFrame) -> "pd.Series[bool]":
+def _overflows_capped_buffer(runs: pd.DataFrame) -> pd.Series[bool]:
     overflows = runs["unix_buffer_bytes"] < runs["batch_bytes_mean"].clip(upper=UNIX_BUFFER_BYTES)
     return overflows & ~runs["models_cpu"] & ~runs["limited_by"].isin(LINKS)
 

@@ -30,7 +30,7 @@ class Rule(NamedTuple):
 
     condition: str
     """When the rule applies, as text for the manual."""
-    finds: Callable[[pd.DataFrame], "pd.Series[bool]"]
+    finds: Callable[[pd.DataFrame], pd.Series[bool]]
     """Selects the rows of its `scope` to which the rule applies."""
     message: str
     """What was observed, and what that means for the result, as a template (see `templates`)."""

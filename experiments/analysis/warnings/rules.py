@@ -68,15 +68,15 @@ _SPREAD_CLIENTS = FixRecipe(
 )
 
 
-def _run_longer(needed_s: Callable[[pd.DataFrame], "pd.Series[float]"]) -> FixRecipe:
+def _run_longer(needed_s: Callable[[pd.DataFrame], pd.Series[float]]) -> FixRecipe:
     return FixRecipe(RUN_LONGER, {"duration_s": Target(needed_s)})
 
 
-def _warm_up_longer(needed_s: Callable[[pd.DataFrame], "pd.Series[float]"]) -> FixRecipe:
+def _warm_up_longer(needed_s: Callable[[pd.DataFrame], pd.Series[float]]) -> FixRecipe:
     return FixRecipe("Warm up longer", {"warmup_s": Target(needed_s)})
 
 
-def _needed_warmup_s(runs: pd.DataFrame) -> "pd.Series[float]":
+def _needed_warmup_s(runs: pd.DataFrame) -> pd.Series[float]:
     needs_s = [
         3 * runs["steady_latency_s"],
         runs["keys_to_load"] / runs["throughput_rps"],
@@ -85,7 +85,7 @@ def _needed_warmup_s(runs: pd.DataFrame) -> "pd.Series[float]":
     return (_HEADROOM * pd.concat(needs_s, axis=1).max(axis=1)).fillna(0).clip(lower=1)
 
 
-def _needed_cooldown_s(runs: pd.DataFrame) -> "pd.Series[float]":
+def _needed_cooldown_s(runs: pd.DataFrame) -> pd.Series[float]:
     """Return a time in which the last requests of a run without faults get their replies."""
     needs_s = [1e-3 * runs["latency_ms_p999"], runs["cooldown_s"].clip(lower=0.1)]
     return 2 * pd.concat(needs_s, axis=1).max(axis=1).where(runs["faults"] == "")
@@ -197,7 +197,7 @@ _ABOUT_FAULTS = {
 }
 
 
-def _lags_with(runs: pd.DataFrame, lagging_replicas: str) -> "pd.Series[bool]":
+def _lags_with(runs: pd.DataFrame, lagging_replicas: str) -> pd.Series[bool]:
     """Return the runs with this `lagging_replicas` setting in which a replica fell behind."""
     evidence = runs.filter(["limited_by", "system_version", "follower_lag_share"])
     is_behind_link = pd.Series(

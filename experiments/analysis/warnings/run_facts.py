@@ -84,7 +84,7 @@ def frame_limits(runs: pd.DataFrame) -> str:
     return ", ".join(f"{value:,}" if value else "none" for value in values)
 
 
-def _is_overloaded(runs: pd.DataFrame) -> "pd.Series[bool]":
+def _is_overloaded(runs: pd.DataFrame) -> pd.Series[bool]:
     return runs["overloaded"] > 0
 
 
@@ -121,7 +121,7 @@ def _facts_of_each_run(runs: pd.DataFrame) -> Columns:
         "warmup_s": warmup_s,
         "duration_s": duration_s,
         "rejected_per_s": runs["rejected"] / (duration_s * runs["dilation"]),
-        "batch_share": np.array([*map(batch_share, rows, configs)], float),
+        "batch_share": np.array([*map(batch_share, rows, configs, strict=True)], float),
         "batch_fill_share": runs["batch_bytes_mean"] / [*map(_batch_bytes_max, configs)],
         "timeout_conflict": [timeout_conflict(config) for config in configs],
         "limiting_setting": [describe_bottleneck(row) for row in rows],
@@ -194,7 +194,7 @@ def _facts_of_load(runs: pd.DataFrame) -> Columns:
     }
 
 
-def _has_further_rate(runs: pd.DataFrame) -> "pd.Series[bool]":
+def _has_further_rate(runs: pd.DataFrame) -> pd.Series[bool]:
     """Return which runs have a rate above the reference rate that `load = "auto"` has chosen."""
     rates_rps = runs["arrival_rate_rps"].where(runs["peak_role"] == RATE)
     is_further = rates_rps > rates_rps.groupby(runs["case"]).transform("min")
@@ -202,7 +202,7 @@ def _has_further_rate(runs: pd.DataFrame) -> "pd.Series[bool]":
     return is_further & (rates_rps > named.stored_rate_rps) & (not named.first_rate_rps)
 
 
-def _is_client_late(runs: pd.DataFrame) -> "pd.Series[bool]":
+def _is_client_late(runs: pd.DataFrame) -> pd.Series[bool]:
     """Return in which runs the clients may have held up the load. Busy clients need not have.
 
     Closed-loop requests are never due. But a peak search has tried more client processes.
@@ -213,7 +213,7 @@ def _is_client_late(runs: pd.DataFrame) -> "pd.Series[bool]":
     return ~is_punctual.where(runs["arrival_rate_rps"] > 0, has_other_limit)
 
 
-def _keys_to_load(runs: pd.DataFrame) -> "pd.Series[int]":
+def _keys_to_load(runs: pd.DataFrame) -> pd.Series[int]:
     """Return how many keys each run had to insert in its warm-up; 0 if that needs no check."""
     loads_store = (runs["service"] == "kv") & (runs["kv_writes"] != "mixed")
     loads_store &= runs["kv_trace"] == ""
@@ -254,7 +254,7 @@ def _facts_of_folder(runs: pd.DataFrame) -> Columns:
     }
 
 
-def _speed_gap_share(runs: pd.DataFrame) -> "pd.Series[float]":
+def _speed_gap_share(runs: pd.DataFrame) -> pd.Series[float]:
     """Return how much the machine's speed differed between each run and its rivals.
 
     *Rivals* are the other protocols' runs in the same repeat of a suite. They agree in the offered
@@ -305,7 +305,7 @@ def _by_percentile(runs: pd.DataFrame) -> pd.DataFrame:
     return pd.concat(tables)
 
 
-def _has_constant_latency(runs: pd.DataFrame) -> "pd.Series[bool]":
+def _has_constant_latency(runs: pd.DataFrame) -> pd.Series[bool]:
     """Return in which runs the p99.9 and its interval lie in the median's histogram bucket."""
     highest_ms = runs.filter(["latency_ms_p999", "p999_interval_high_ms"]).max(axis=1)
     return highest_ms <= runs["latency_ms_p50"] * math.exp(1.5 * BUCKET_WIDTH)

@@ -64,12 +64,12 @@ class Advice(msgspec.Struct, frozen=True):
     """
 
     @classmethod
-    def computed(cls, question: Question) -> "Advice":
+    def computed(cls, question: Question) -> Advice:
         """Return the answer before any simulation."""
         return with_what_ifs(of_designs_alone(question))
 
     @classmethod
-    def stored(cls, folder: Path | None) -> "Advice | None":
+    def stored(cls, folder: Path | None) -> Advice | None:
         """Return the answer in a result folder, if it has one. Raise ResultsError."""
         if folder is None or not (folder / ADVICE_FILE).is_file():
             return None

@@ -217,11 +217,11 @@ class Design(msgspec.Struct, frozen=True):
             getattr(self, name), "at least" if name in self.cut_short else "exact"
         )
 
-    def is_simulated_like(self, baseline: "Design") -> bool:
+    def is_simulated_like(self, baseline: Design) -> bool:
         """Return whether the peaks of this design and of a baseline are both simulated."""
         return bool(self.simulated_rps and baseline.simulated_rps)
 
-    def speedup_over(self, baseline: "Design") -> Ratio | None:
+    def speedup_over(self, baseline: Design) -> Ratio | None:
         """Compare the simulated peaks if both have one, or else the computed ones, if known."""
         if self.is_simulated_like(baseline):
             return Ratio.of(self._simulated_peak, baseline._simulated_peak)
@@ -229,7 +229,7 @@ class Design(msgspec.Struct, frozen=True):
             return Ratio.of(self._computed_peak, baseline._computed_peak)
         return None
 
-    def loss_against(self, baseline: "Design") -> Loss:
+    def loss_against(self, baseline: Design) -> Loss:
         """Return the guarantees of a baseline that this design gives up."""
         return Loss(self.guarantees, baseline.guarantees)
 

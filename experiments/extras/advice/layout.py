@@ -68,7 +68,7 @@ class HostLayout(NamedTuple):
         return max(self._latencies_ms())
 
     @property
-    def via_leader(self) -> "HostLayout":
+    def via_leader(self) -> HostLayout:
         """The layout of the requests that depend on host 0, even if clients use other hosts."""
         return self._replace(route=Route.LEADER)
 
@@ -85,19 +85,19 @@ class HostLayout(NamedTuple):
             settings["regions"] = self._reordered_table()
         return settings
 
-    def with_each_leader(self) -> list["HostLayout"]:
+    def with_each_leader(self) -> list[HostLayout]:
         """Return a layout for each region that could lead, host 0's region first."""
         return [self._led_by(host) for host in self._one_per_region(self._live_hosts)]
 
-    def with_fewer_hosts(self, count: int) -> Iterator["HostLayout"]:
+    def with_fewer_hosts(self, count: int) -> Iterator[HostLayout]:
         """Yield the ways to keep `count` hosts, in as many regions as possible."""
         spread_hosts = self.hosts[: max(count, len(self._table.names))]
         for kept in combinations(spread_hosts, count):
             yield self._replace(hosts=kept)
 
     def with_worst_crashes(
-        self, crashes: int, recover: Callable[["HostLayout"], "HostLayout"]
-    ) -> "HostLayout":
+        self, crashes: int, recover: Callable[[HostLayout], HostLayout]
+    ) -> HostLayout:
         """Return the layout after the crashes that raise the latency most.
 
         `recover` maps a layout with crashed hosts to the layout after the election. Among equally
@@ -127,7 +127,7 @@ class HostLayout(NamedTuple):
             first_by_region.setdefault(self.hosts[host], host)
         return list(first_by_region.values())
 
-    def _led_by(self, leader: int) -> "HostLayout":
+    def _led_by(self, leader: int) -> HostLayout:
         """Renumber the hosts so that `leader` is host 0, and the first ones differ in region."""
         hosts = [leader, *(host for host in range(len(self.hosts)) if host != leader)]
         first_in_region = self._one_per_region(hosts)

@@ -90,7 +90,7 @@ class Case(NamedTuple):
             return self.design
         return f"{self.design}, {_COST_NAMES.get(self.purpose, self.purpose.value)}"
 
-    def lengthened(self) -> "Case":
+    def lengthened(self) -> Case:
         """Return this run under load again, for longer."""
         return self._replace(settings=cases.lengthened(self.settings), is_lengthened=True)
 

@@ -59,7 +59,7 @@ class Hosts(NamedTuple):
     cores: float
     is_real: bool
 
-    def usable_cores(self, points: Sequence["Measured"]) -> float:
+    def usable_cores(self, points: Sequence[Measured]) -> float:
         """Return the cores that the system used where it was CPU-bound, or else all cores.
 
         A real host also works for the operating system and for Ray.

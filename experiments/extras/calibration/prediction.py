@@ -42,7 +42,7 @@ class Peak(NamedTuple):
     limit: str
 
     @classmethod
-    def of(cls, run: Run) -> "Peak":
+    def of(cls, run: Run) -> Peak:
         """Return the throughput and the bottleneck of a run."""
         return cls(float(run["throughput_rps"]), bottleneck_name(run))
 

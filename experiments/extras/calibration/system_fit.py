@@ -141,7 +141,7 @@ def _choose_stand_in(system: str, like: str | None) -> str:
     return like
 
 
-def _select_held_out(points: pd.DataFrame, hold_out: Overrides) -> "pd.Series[bool]":
+def _select_held_out(points: pd.DataFrame, hold_out: Overrides) -> pd.Series[bool]:
     """Return which points have one of these settings."""
     is_held = pd.Series(False, points.index)
     for key, values in hold_out.items():

@@ -198,7 +198,7 @@ def under_load(protocols: Sequence[str]) -> pd.DataFrame:
     configs = [
         _config_under_load(protocol, clients) for clients in CLIENTS for protocol in protocols
     ]
-    return pd.DataFrame(map(_cost_per_request, configs, run_parallel(configs)))
+    return pd.DataFrame(map(_cost_per_request, configs, run_parallel(configs), strict=True))
 
 
 def _config_under_load(protocol: str, clients: int) -> RunConfig:

@@ -1,7 +1,6 @@
 """Spreads the work of the checker over the cores of this machine, or over a Ray cluster."""
 
 from collections.abc import Callable, Iterable, Iterator
-from typing import TypeVar
 
 from rich.progress import BarColumn, MofNCompleteColumn, TimeRemainingColumn
 
@@ -9,14 +8,13 @@ from experiments.runner.backends import worker_pool
 from experiments.runner.simulated.local_pool import Report, Submitted, map_unordered
 from experiments.terminal import LiveProgress, PlainColumn, Terminal
 
-T = TypeVar("T")
-R = TypeVar("R")
-
 TRIES = 3
 """The most attempts at a task whose worker process or Ray node is lost."""
 
 
-def results_of(work: Callable[[T], R], items: Iterable[T], address: str | None) -> Iterator[R]:
+def results_of[T, R](
+    work: Callable[[T], R], items: Iterable[T], address: str | None
+) -> Iterator[R]:
     """Yield the results of `work` for each item, in order of completion.
 
     The work runs on the Ray cluster at `address`, or else on this machine. Its first exception is

@@ -64,12 +64,12 @@ class Position(NamedTuple):
     states: int
 
     @classmethod
-    def of(cls, recording: Recording, time_s: float) -> "Position":
+    def of(cls, recording: Recording, time_s: float) -> Position:
         """Return the current end of a recording."""
         return cls(time_s, len(recording.messages), len(recording.states))
 
     @classmethod
-    def until(cls, recording: Recording, time_s: float) -> "Position":
+    def until(cls, recording: Recording, time_s: float) -> Position:
         """Return the position that a recording had at a time."""
         messages = sum(record.sent_s <= time_s for record in recording.messages)
         states = sum(change.time_s <= time_s for change in recording.states)

@@ -141,7 +141,7 @@ def evidence(config: RunConfig, counters: pd.DataFrame, run: Run) -> dict[str, A
 
 def _by_role(
     by_host: Utilizations,
-    leads: "pd.Series[bool]",
+    leads: pd.Series[bool],
     counters: pd.DataFrame,
     span: tuple[float, float],
 ) -> Utilizations:
@@ -166,8 +166,8 @@ def _measure_unmodelled(
     run: Run,
     hosts: pd.DataFrame,
     nodes: pd.DataFrame,
-    physical_cores: "pd.Series[float]",
-    host_of_actor: "pd.Series[int]",
+    physical_cores: pd.Series[float],
+    host_of_actor: pd.Series[int],
 ) -> tuple[Utilizations, float]:
     """Return the utilization of unmodelled hosts' links and cores, and `client_link_share`."""
     # A link also carries the traffic of the clients on the node of its host.
@@ -194,13 +194,13 @@ def _measure_unmodelled(
 
 def _without_cpu_behind_full_link(utilizations: Utilizations) -> Utilizations:
     """Drop real CPUs if a link is full: they stay busy, with more and smaller reads and batches."""
-    if any(np.any(np.greater_equal(utilizations[link], FULL_LINK_SHARE)) for link in LINKS):
+    if any(np.any(np.asarray(utilizations[link], float) >= FULL_LINK_SHARE) for link in LINKS):
         return {cause: shares for cause, shares in utilizations.items() if cause is not Cause.CPU}
     return utilizations
 
 
 def _shares_of_known_limits(
-    run: Run, usage: pd.DataFrame, host_nodes: pd.DataFrame, busiest_actor_cores: "pd.Series[float]"
+    run: Run, usage: pd.DataFrame, host_nodes: pd.DataFrame, busiest_actor_cores: pd.Series[float]
 ) -> Utilizations:
     """Return each host's usage as a share of the cores and the link rates of its node."""
     keys = [*REAL_LIMITS, *SURVEYED_LINK, "ray_cores"]
@@ -275,7 +275,7 @@ def _utilizations(
     return {RESOURCE_OF_USAGE[column].name: usage[column] / available[column] for column in USAGE}
 
 
-def _disk_utilization(per_second: pd.DataFrame) -> "pd.Series[float]":
+def _disk_utilization(per_second: pd.DataFrame) -> pd.Series[float]:
     """Return the utilization of each host's disk, given its counters per second."""
     writing = per_second["modelled_write_s"]
     # A disk may sync all the time without being saturated, because more requests would share the
@@ -284,7 +284,7 @@ def _disk_utilization(per_second: pd.DataFrame) -> "pd.Series[float]":
 
 
 def _machine_share(
-    config: RunConfig, run: Run, physical_cores: "pd.Series[float]", host_of_actor: "pd.Series[int]"
+    config: RunConfig, run: Run, physical_cores: pd.Series[float], host_of_actor: pd.Series[int]
 ) -> float:
     """Return the utilization of the physical cores that ran the experiment; nan if unknown."""
     share = math.nan
@@ -321,7 +321,7 @@ def _busiest_resource_columns(utilizations: Utilizations, leads: ArrayLike) -> d
 
 
 def _slow_host_columns(
-    utilizations: Utilizations, hosts: "pd.Index[int]", slow: Sequence[Bottleneck]
+    utilizations: Utilizations, hosts: pd.Index[int], slow: Sequence[Bottleneck]
 ) -> dict[str, str]:
     """Return `busiest_resource` if a `slow` resource is about as busy as any other.
 

@@ -70,10 +70,12 @@ def _measured_speeds(run: Run, counters: pd.DataFrame) -> HostSpeeds:
     shares = limits / limits.max()
     shares = shares.where(BALANCE_TOLERANCE * shares < 1, 1.0)
     links = shares["link_mbit_s"].clip(upper=_surveyed_speeds(counters).reindex(shares.index))
-    return dict(zip(shares.index, map(Speeds, shares["host_cores"], links), strict=True))
+    return dict(
+        zip(shares.index, map(Speeds, shares["host_cores"], links, strict=True), strict=True)
+    )
 
 
-def _surveyed_speeds(counters: pd.DataFrame) -> "pd.Series[float]":
+def _surveyed_speeds(counters: pd.DataFrame) -> pd.Series[float]:
     """Return each host's `relative_speed` among the surveyed links of hosts and of clients."""
     samples = counters.reindex(columns=["host", "actor", *SURVEYED_LINK])
     rates = samples.groupby(["host", "actor"])[list(SURVEYED_LINK)].max()

@@ -65,7 +65,7 @@ class Hardware(msgspec.Struct, frozen=True, kw_only=True):
         """Return the number of client processes needed for `hosts` hosts."""
         return math.ceil(self.host_cores * client_cores(hosts))
 
-    def differences(self, other: "Hardware") -> list[str]:
+    def differences(self, other: Hardware) -> list[str]:
         """Return the fields that keep a measurement from continuing on other hardware.
 
         A cluster may gain or lose spare nodes. One machine keeps its hosts, whatever its speed.

@@ -76,7 +76,7 @@ def launched_workers() -> int:
     try:  # Despite its name, the head's copy is JSON.
         text = Path(LAUNCHER_FILE).expanduser().read_bytes()
         node_types = msgspec.json.decode(text, type=_ClusterFile).available_node_types
-    except (OSError, msgspec.DecodeError):
+    except OSError, msgspec.DecodeError:
         return 0
     return sum(node_type.min_workers for node_type in node_types.values())
 

@@ -167,7 +167,7 @@ class RayBackend:
             is_final = has_verdict or losses == NODE_LOSSES_MAX or ray_nodes.is_ray_gone()
             if is_final or not (reason := self._nodes.retry_reason([*configs.values()])):
                 results = self._nodes.with_layouts([*configs.values()], results)
-                return list(map(Ended, runs, results))
+                return list(map(Ended, runs, results, strict=True))
             losses += 1
             for run in runs:
                 yield Retrying(run, f"{reason}; repeating the run")
@@ -285,7 +285,7 @@ class RayBackend:
         start = asyncio.Barrier(len(configs))
         windows = [StoppingRule.of(config, config.load_s) for config in configs.values()]
         placements = self._nodes.placements([*configs.values()])
-        clusters = list(map(self._cluster, configs.values(), configs, placements))
+        clusters = list(map(self._cluster, configs.values(), configs, placements, strict=True))
         if self._telemetry is not None:
             self._telemetry.places = clusters[0].places
         lives = [self._telemetry, *[None] * (len(configs) - 1)]  # It describes only the first run.
@@ -301,7 +301,7 @@ class RayBackend:
             for task in measuring:
                 task.cancel()
             await asyncio.wait(measuring)
-        return list(map(self._result, configs.values(), clusters, measured, windows))
+        return list(map(self._result, configs.values(), clusters, measured, windows, strict=True))
 
     def _cluster(self, config: RunConfig, run_id: str, placement: PlacementConfig) -> Cluster:
         workload = config.workload_config()

@@ -216,7 +216,7 @@ def _connect(address: str, options: dict[str, Any]) -> None:
         _check_reachable(address)
     if "://" in address:  # Actors of a Ray client run what is installed on the cluster.
         del options["job_config"]
-    # By default Ray refuses a head with Python 3.11.2 if this process has 3.11.9.
+    # By default Ray refuses a head with Python 3.14.2 if this process has 3.14.8.
     os.environ.setdefault("RAY_DEFAULT_PYTHON_VERSION_MATCH_LEVEL", "minor")
     on_termination = signal.getsignal(signal.SIGTERM)
     ray.init(address=address, **options)
@@ -261,7 +261,7 @@ def _kill_children(spared: Collection[psutil.Process]) -> None:
                 os.killpg(process.pid, signal.SIGKILL)
 
 
-def _private_folder() -> "tempfile.TemporaryDirectory[str]":
+def _private_folder() -> tempfile.TemporaryDirectory[str]:
     """Return a new folder that other users cannot enter. Raise OSError if all disks are full."""
     writable = [folder for folder in _FOLDERS if os.access(folder, os.W_OK)]
     parent = next(filter(_has_space, writable), None)

@@ -5,7 +5,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, suppress
 from functools import cache, wraps
-from typing import Any, Self, TypeVar
+from typing import Any, Self
 
 import ray
 from ray.exceptions import RayError, RayTaskError
@@ -23,9 +23,6 @@ from actors.runtime.cores import CpuQuota, cpu_quota
 from experiments.errors import ConnectionFailed, RunFailed, WorkerLost
 from experiments.runner.on_ray.ray_address import launched_workers
 from experiments.runner.on_ray.ray_connection import RayConnection, noticing_lost_head
-
-T = TypeVar("T")
-R = TypeVar("R")
 
 CHECK_AFTER_S = 10.0
 """Time without a result after which to check whether Ray still answers."""
@@ -65,7 +62,7 @@ class RayWorkerPool:
                 with suppress(RayError, RuntimeError):  # Ray may end meanwhile.
                     ray.cancel(call, force=True)
 
-    def submit(self, work: Callable[[T], R], item: T) -> Any:
+    def submit[T, R](self, work: Callable[[T], R], item: T) -> Any:
         """Start `work(item)` as a task; Ray does not retry a lost task."""
         with noticing_lost_head():
             call = _as_task(work).remote(item)

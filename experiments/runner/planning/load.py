@@ -66,7 +66,8 @@ def capacity_of(config: RunConfig, **changes: int) -> Capacity:
     if config.service in SERVICES.built_in():
         settings["service"] = config.service
         settings["reads_from"] = config.reads_from
-    return _cached_capacity(WorkloadConfig(**settings | changes))
+    settings.update(changes)
+    return _cached_capacity(WorkloadConfig(**settings))
 
 
 def spare_clients(rate_rps: float, latency_s: float) -> float:

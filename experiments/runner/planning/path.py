@@ -25,7 +25,7 @@ class Waits(NamedTuple):
     round_trips: int = 0
     syncs: int = 0
 
-    def plus(self, other: "Waits") -> "Waits":
+    def plus(self, other: Waits) -> Waits:
         """Return these waits followed by others."""
         return Waits(self.round_trips + other.round_trips, self.syncs + other.syncs)
 

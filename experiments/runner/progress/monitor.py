@@ -216,7 +216,7 @@ class ProgressWriter(SweepObserver):
             self._gauges[metric].set(value, run_labels | labels)
 
     @cached_property
-    def _gauges(self) -> "dict[str, Gauge]":
+    def _gauges(self) -> dict[str, Gauge]:
         from ray.util.metrics import Gauge  # noqa: PLC0415 # Ray is slow to import.
 
         return {

@@ -94,7 +94,7 @@ def live_work_s(forecast: Iterable[Forecast]) -> float:
     return sum(_PendingRun.expected(entry).left_s for entry in live)
 
 
-def still_progress(forecast: Iterable[Forecast], at_once: int | None = None) -> "SweepProgress":
+def still_progress(forecast: Iterable[Forecast], at_once: int | None = None) -> SweepProgress:
     """Return a `SweepProgress` for this machine with a frozen clock, so no time elapses."""
     at_once = at_once or available_cores()
     progress = SweepProgress(lambda: 0.0, at_once, Pace(slowness()))

@@ -17,6 +17,7 @@ from contextlib import suppress
 from functools import cached_property, lru_cache, partial
 from itertools import chain
 from operator import itemgetter
+from typing import Any
 
 from msgspec.structs import asdict, replace
 
@@ -221,7 +222,7 @@ class SuiteAtPeaks(Suite, frozen=True, kw_only=True):
 
 def with_points(suite: Suite, points: Iterable[RunConfig]) -> Suite:
     """Return a suite that has these points instead of its own, and searches no peaks."""
-    fields = asdict(suite) | {"peak": False, "load": ""}
+    fields: dict[str, Any] = asdict(suite) | {"peak": False, "load": ""}
     return SuiteAtPeaks(**fields, found=tuple(points))
 
 

@@ -18,15 +18,12 @@ from multiprocessing import resource_tracker
 from multiprocessing.connection import Connection, wait
 from multiprocessing.process import BaseProcess
 from threading import Thread
-from typing import Any, NamedTuple, Protocol, TypeVar
+from typing import Any, NamedTuple, Protocol
 
 from actors.plugins.extensions import importing_users_code
 from actors.runtime.cores import available_cores
 from experiments.errors import RunFailed, WorkerLost
 from experiments.search_path import without_users_code
-
-T = TypeVar("T")
-R = TypeVar("R")
 
 REPORT_INTERVAL_S = 0.5
 """The minimum time between two reports of a call."""
@@ -59,7 +56,7 @@ class WorkerPool(AbstractContextManager["WorkerPool"], Protocol):
     count: int
     """How many calls can run at once, at least 1; known once it is entered."""
 
-    def submit(self, work: Callable[[T], R], item: T) -> Any:
+    def submit[T, R](self, work: Callable[[T], R], item: T) -> Any:
         """Start `work(item)` and return its call. `work` is a module-level function."""
 
     def wait(self, calls: Sequence[Any]) -> Iterator[tuple[Any, Any]]:
@@ -70,7 +67,7 @@ class WorkerPool(AbstractContextManager["WorkerPool"], Protocol):
         """
 
 
-def map_unordered(
+def map_unordered[T, R](
     workers: WorkerPool,
     work: Callable[[T], R],
     items: Iterable[T],
@@ -128,7 +125,7 @@ class LocalWorkerPool(WorkerPool):
         self._processes = {}
         self._idle = []
 
-    def submit(self, work: Callable[[T], R], item: T) -> Connection:
+    def submit[T, R](self, work: Callable[[T], R], item: T) -> Connection:
         """Start `work(item)` in an idle process, or in a new one."""
         connection = self._idle.pop() if self._idle else self._start()
         with suppress(BrokenPipeError):  # The process has died, as `wait` reports.
@@ -167,7 +164,7 @@ class LocalWorkerPool(WorkerPool):
                 result = connection.recv()
                 if not isinstance(result, Report):
                     self._idle.append(connection)
-            except (EOFError, OSError):  # It may have died in the middle of its result.
+            except EOFError, OSError:  # It may have died in the middle of its result.
                 del self._processes[connection]
                 result = WorkerLost("its process died")
             yield connection, result

@@ -46,7 +46,7 @@ class _Result(NamedTuple):
     occupied: Windows
     """The most batches that were in each window. A window only acts as far as it fills."""
 
-    def beats(self, other: "_Result") -> bool:
+    def beats(self, other: _Result) -> bool:
         return GAIN_MIN * self.latency_s < other.latency_s
 
 

@@ -7,7 +7,7 @@ counting the missing ones needs no connection.
 import logging
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from msgspec.structs import replace
 
@@ -20,8 +20,6 @@ from experiments.runner.run_rows import with_bottleneck
 from experiments.runner.survey.cpu_quota import with_quota
 from experiments.suite import RunSpec, Suite, run_of
 from experiments.suite.run_config import RunConfig
-
-_Item = TypeVar("_Item")
 
 _log = logging.getLogger(__name__)
 
@@ -65,7 +63,7 @@ def with_survey(suite: Suite, backend: SurveyingBackend, largest: RunConfig) -> 
     return with_quota(suite, nodes, largest.replicas, partial(_throughput_rps, backend))
 
 
-def _retried(ask: Callable[[], list[_Item]]) -> tuple[list[_Item], str]:
+def _retried[Item](ask: Callable[[], list[Item]]) -> tuple[list[Item], str]:
     """Return the answer of the first or the second attempt, or else why the second has failed."""
     try:
         return ask(), ""

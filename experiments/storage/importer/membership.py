@@ -25,7 +25,7 @@ from experiments.suite.links import AS_UPLINK, DOWNLINK, UPLINK
 from experiments.suite.run_config import NAMES, WINDOWS, config_of, has_peak
 
 
-def is_of_suite(table: pd.DataFrame, suite: Suite, rules: Revision) -> "pd.Series[bool]":
+def is_of_suite(table: pd.DataFrame, suite: Suite, rules: Revision) -> pd.Series[bool]:
     """Return, for each run of a folder, whether it has settings that the suite can produce."""
     belongs = pd.Series(data=True, index=table.index)
     # `tuned` lists the settings that a search has chosen. Only whether there was one counts.
@@ -46,13 +46,13 @@ def is_of_suite(table: pd.DataFrame, suite: Suite, rules: Revision) -> "pd.Serie
     return belongs
 
 
-def _rates_as_asked(table: pd.DataFrame, suite: Suite) -> "pd.Series[float]":
+def _rates_as_asked(table: pd.DataFrame, suite: Suite) -> pd.Series[float]:
     """Return each run's request rate, or 0 if `load = "auto"` may have chosen it."""
     is_chosen = table["case"].map(suite.chooses_rates) & (table["peak_role"] == RATE)
     return table["arrival_rate_rps"].mask(is_chosen, 0.0)
 
 
-def _has_any(runs: pd.DataFrame, key: str, values: Sequence[object]) -> "pd.Series[bool]":
+def _has_any(runs: pd.DataFrame, key: str, values: Sequence[object]) -> pd.Series[bool]:
     """Return which runs have one of the values. A derived default replaces the global one."""
     if key == DOWNLINK and AS_UPLINK in values:
         return runs[key].isin(values) | (runs[key] == runs[UPLINK])
@@ -92,7 +92,7 @@ def _possible_values(
     sources = product(*(values[key] for key in FORMER_SOURCES))
     former = [former_values(dict(zip(FORMER_SOURCES, each, strict=True))) for each in sources]
     for key in rules.lacked:
-        values[key] = suite.values_of(key, case) or [each[key] for each in former]
+        values[key] = [*suite.values_of(key, case)] or [each[key] for each in former]
     if suite.load:
         values["arrival_rate_rps"].append(0.0)  # The peaks.
     for delay in DELAYS:

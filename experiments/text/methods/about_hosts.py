@@ -260,7 +260,7 @@ def target_of_leader_faults(runs: pd.DataFrame) -> Iterator[str]:
         yield f"In runs of {protocols} without a single leader, host 0 took its place."
 
 
-def have_single_leader(runs: pd.DataFrame) -> "pd.Series[bool]":
+def have_single_leader(runs: pd.DataFrame) -> pd.Series[bool]:
     """Return whether each run had a single leader."""
     return pd.Series(map(has_single_leader, runs_in(runs)), runs.index, bool)
 

@@ -210,7 +210,7 @@ def _exceptions_to_precision(
         yield f"An interval stayed wider than {precision:g}% at {too_wide} of {len(points)} points."
 
 
-def _has_unreliable_interval(runs: pd.DataFrame) -> "pd.Series[bool]":
+def _has_unreliable_interval(runs: pd.DataFrame) -> pd.Series[bool]:
     """Return, for each point, whether it has a measure that more repeats would not make precise."""
     is_unreliable = []
     for repeats in group_by_point(runs, POINT).values():
@@ -219,7 +219,7 @@ def _has_unreliable_interval(runs: pd.DataFrame) -> "pd.Series[bool]":
     return pd.Series(is_unreliable)
 
 
-def _misses_precision(points: pd.DataFrame) -> "pd.Series[bool]":
+def _misses_precision(points: pd.DataFrame) -> pd.Series[bool]:
     """Return, for each point, whether one of its intervals is wider than its precision allows."""
     # From the median to the upper end of its interval, as a share of the median.
     half_widths = pd.DataFrame(

@@ -25,7 +25,7 @@ def sentence(clause: str) -> str:
 
 def for_each(
     runs: pd.DataFrame,
-    keys: Sequence["str | pd.Series[Any]"],
+    keys: Sequence[str | pd.Series[Any]],
     describe: Callable[[pd.DataFrame], str],
 ) -> Iterator[str]:
     """Group the runs by `keys`, which are column names or series, and yield a sentence for each.
@@ -55,7 +55,7 @@ def for_each(
 
 def _runs_by_clause(
     runs: pd.DataFrame,
-    keys: Sequence["str | pd.Series[Any]"],
+    keys: Sequence[str | pd.Series[Any]],
     describe: Callable[[pd.DataFrame], str],
 ) -> dict[str, pd.DataFrame]:
     """Return the runs for which each clause holds. The empty clause is left out."""

@@ -36,7 +36,7 @@ class Method:
     def __init__(self, method: Any) -> None:
         self._method = method
 
-    def remote(self, *arguments: object) -> "asyncio.Task[object]":
+    def remote(self, *arguments: object) -> asyncio.Task[object]:
         return asyncio.create_task(self._method(*arguments))
 
 
@@ -46,7 +46,7 @@ class ActorClass:
     def __init__(self, actor_type: type[node_actors.NodeActor]) -> None:
         self._actor_type = actor_type
 
-    def options(self, **_: object) -> "ActorClass":
+    def options(self, **_: object) -> ActorClass:
         return self
 
     def remote(self, *arguments: Any) -> Handle:

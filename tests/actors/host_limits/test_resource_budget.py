@@ -180,7 +180,7 @@ TIMEOUT_S = 120.0
 processes = multiprocessing.get_context("spawn")
 
 
-def reserve(path: Path, barrier: Barrier, ends: "multiprocessing.Queue[list[float]]") -> None:
+def reserve(path: Path, barrier: Barrier, ends: multiprocessing.Queue[list[float]]) -> None:
     """Reserve one second of CPU `RESERVATIONS` times, as fast as possible."""
     budget = HostResources(LIMITS, path)
     barrier.wait(TIMEOUT_S)

@@ -84,7 +84,7 @@ class RecordingPeer:
         self.endpoint = await self.transport.listen(LOOPBACK, port)
         return self
 
-    async def dial(self, *others: "RecordingPeer") -> Self:
+    async def dial(self, *others: RecordingPeer) -> Self:
         """Dial listening peers and wait until both sides are connected."""
         self.transport.dial({other.me: other.endpoint for other in others})
         await self.transport.wait_connected([other.me for other in others], TIMEOUT_S)
@@ -166,11 +166,11 @@ class Raw:
         self.writer = writer
 
     @classmethod
-    async def connect(cls, peer: Peer) -> "Raw":
+    async def connect(cls, peer: Peer) -> Raw:
         return cls(*await asyncio.open_connection(*peer.endpoint[:2]))
 
     @classmethod
-    async def authenticated(cls, peer: Peer, me: NodeId) -> "Raw":
+    async def authenticated(cls, peer: Peer, me: NodeId) -> Raw:
         """Connect and complete the handshake as `me`."""
         raw = await cls.connect(peer)
         await authenticate(raw.reader, raw.writer, me, peer.endpoint.listener(peer.me), SECRET)

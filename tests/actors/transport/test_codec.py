@@ -52,7 +52,7 @@ def test_decoded_messages_do_not_refer_to_the_read_buffer() -> None:
 
 
 class Tree(msgspec.Struct):
-    children: list["Tree"]
+    children: list[Tree]
     leaf: memoryview
 
 

@@ -71,7 +71,7 @@ def _between_s(runs: pd.DataFrame) -> float:
     in_order = runs.loc[began.sort_values().index]
     from_first_to_last_s = (began.max() - began.min()).total_seconds()
     others = len(runs) - 1
-    return (from_first_to_last_s - in_order["wall_s"][:others].sum()) / (others or math.nan)
+    return float(from_first_to_last_s - in_order["wall_s"][:others].sum()) / (others or math.nan)
 
 
 if __name__ == "__main__":

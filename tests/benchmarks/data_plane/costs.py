@@ -125,7 +125,7 @@ def _measure(backend: RayBackend, settings: dict[str, Any]) -> dict[str, float]:
     }
 
 
-def _cores_by_role(counters: pd.DataFrame, config: RunConfig) -> "pd.Series[float]":
+def _cores_by_role(counters: pd.DataFrame, config: RunConfig) -> pd.Series[float]:
     counters = counters.copy().assign(span_s=counters.groupby("actor")["time_s"].diff())
     window = counters[(counters["time_s"] - config.warmup_s).between(0, config.duration_s)]
     sums = window.groupby(["role", "host"], dropna=False)[["cpu_s", "span_s"]].sum()

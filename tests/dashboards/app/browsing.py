@@ -138,7 +138,7 @@ def click_a_point(page: Page, opened: Locator) -> None:
             expect(hover_text).to_be_visible(timeout=5000)
             page.locator(POINTS).first.click(force=True)
             expect(opened).to_be_visible(timeout=5000)
-        except (AssertionError, Error):  # `Error`: the point was removed meanwhile.
+        except AssertionError, Error:  # `Error`: the point was removed meanwhile.
             if opened.is_visible():  # An earlier click took effect late.
                 return
             if attempt == attempts:

@@ -216,5 +216,7 @@ def test_throughput_per_host_is_the_total_divided_by_hosts(
 def test_measured_peaks_form_one_line_although_each_has_its_own_clients_and_warmup(points) -> None:
     clients = points["replicas"].where(points["protocol"] == "spaxos", 1) * 1000
     cases = points["protocol"] + points["replicas"].astype(str)
-    peaks = points.assign(suite="real_replicas", clients=clients, case=cases, warmup_s=clients / 2000)
+    peaks = points.assign(
+        suite="real_replicas", clients=clients, case=cases, warmup_s=clients / 2000
+    )
     assert [list(line.x) for line in lines_of(peaks)[:2]] == [[3, 5, 7]] * 2

@@ -86,7 +86,7 @@ class LossyPool:
 
     count = 1
 
-    def __enter__(self) -> "LossyPool":
+    def __enter__(self) -> LossyPool:
         return self
 
     def __exit__(self, *_: object) -> None:

@@ -172,7 +172,7 @@ def test_ctrl_c_during_faults_leaves_no_processes_and_no_files(
     assert not list(short_folder.glob("paxoscope-*"))
 
 
-def _wait_for_paused(command: "Command") -> list[psutil.Process]:
+def _wait_for_paused(command: Command) -> list[psutil.Process]:
     """Wait until a process of a command is paused; return all of its processes."""
     deadline = time.monotonic() + TIMEOUT_S
     while time.monotonic() < deadline:

@@ -105,32 +105,12 @@ def test_pinned_dependencies_are_the_local_versions_without_ray(
     assert pins.items() <= environment.installed_versions().items()
 
 
-@pytest.mark.sampled(every=3)
-@pytest.mark.parametrize(
-    ("option", "numpy", "installs"),
-    [("auto", "2.3.0", False), ("auto", "1.26.4", True), ("pinned", "2.3.0", True)],
-)
-def test_local_versions_are_not_pinned_for_another_python(
-    client: FakeClient, monkeypatch: pytest.MonkeyPatch, option: str, numpy: str, installs: bool
-) -> None:
-    """The local versions may not exist for it. Any supported ones will do."""
-    monkeypatch.setattr(platform, "python_version", lambda: "3.12.3")
-    others = [f"{name}=={version}" for name, version in environment.installed_versions().items()]
-    client.versions = " ".join(["python==3.11.9", f"numpy=={numpy}", *others])
-    result = _submit("--dependencies", option)
-    assert result.exit_code == 0, result.output
-    assert {"3.11", "3.12,"} <= {*result.stdout.split()}
-    *_, runtime_env = client.submitted.values()
-    ranges = {str(each) for each in environment.requirements() if each.name != "ray"}
-    assert {*runtime_env.get("pip", ())} == (ranges if installs else set())
-
-
-@pytest.mark.parametrize("printed", ["python==3.10.12", "sh: python3: not found"])
+@pytest.mark.parametrize("printed", ["python==3.13.1", "python==3.15.1", "sh: python3: not found"])
 def test_a_head_without_a_supported_python_is_refused(client: FakeClient, printed: str) -> None:
     client.versions = printed
     result = _submit()
     (line,) = result.stderr.splitlines()
-    assert (result.exit_code, ">=3.11" in line, len(client.submitted)) == (2, True, 1)
+    assert (result.exit_code, ">=3.14" in line, len(client.submitted)) == (2, True, 1)
 
 
 def test_the_versions_of_a_real_python_are_read(

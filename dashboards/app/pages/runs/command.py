@@ -75,7 +75,9 @@ def _overrides(
     for rates, designs in designs_by_rates.items():
         # A command runs every combination of its values, and so may cover further designs.
         values = [set(column) for column in zip(*designs, strict=True)]
-        covered = (each for each in measured if all(map(set.__contains__, values, each)))
+        covered = (
+            each for each in measured if all(map(set.__contains__, values, each, strict=True))
+        )
         is_measured = all(set(rates) <= set(measured[each]) for each in covered)
         for part in [designs] if is_measured else [[each] for each in designs]:
             yield _narrowed(part, list(measured), keys) | ({_RATE: list(rates)} if rates else {})

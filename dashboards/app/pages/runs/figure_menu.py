@@ -45,7 +45,7 @@ class Selection:
     """Whether the table's filters and ticks select each point."""
 
     @classmethod
-    def of(cls, results: ResultIndex, state: RunsState, shown: Collection[str]) -> "Selection":
+    def of(cls, results: ResultIndex, state: RunsState, shown: Collection[str]) -> Selection:
         """Return the points of the chosen folders that pass the filter and are in `shown` by id."""
         points, swept = swept_points(results, state.folders)
         return cls(results, state, points, swept, points.index.isin(shown))

@@ -134,7 +134,7 @@ def table_rows(results: ResultIndex, folders: Sequence[str]) -> list[dict[str, A
     return rows
 
 
-def _peaks_last(column: "pd.Series[Any]", *, are_searched: bool) -> "pd.Series[Any]":
+def _peaks_last(column: pd.Series[Any], *, are_searched: bool) -> pd.Series[Any]:
     """Return a column's sort key. Beside request rates, a closed loop is the highest load."""
     return column.replace(0, math.inf) if are_searched and column.name == _RATE else column
 
@@ -260,7 +260,7 @@ def _number_fields(measures: Sequence[str]) -> list[str]:
     return [*_CAVEATS, *(f"{measure}{end}" for measure in measures for end in ENDS)]
 
 
-def _measure_width_pixels(values: "pd.Series[float] | None") -> int:
+def _measure_width_pixels(values: pd.Series[float] | None) -> int:
     """Return a column width that fits the interval of the largest value."""
     largest = values.max() if values is not None else math.nan
     text = format_three_digits(largest) if 0 < largest < math.inf else ""

@@ -53,7 +53,7 @@ class Replay(NamedTuple):
     """The last state of each replica that is up in the end."""
 
     @classmethod
-    def of(cls, case: Case) -> "Replay":
+    def of(cls, case: Case) -> Replay:
         """Run a case, and return its replay."""
         events: list[Event] = []
         recording = Recording(messages_max=0)  # Only states: the events contain the messages.

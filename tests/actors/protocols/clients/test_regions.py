@@ -101,7 +101,7 @@ def test_latencies_match_the_round_trips_between_regions(replicas: int) -> None:
     hosts = range(replicas)
 
     def path_ms(*numbers: int) -> float:
-        return sum(map(regions.delay_ms, numbers, numbers[1:]))
+        return sum(map(regions.delay_ms, numbers, numbers[1:], strict=False))
 
     def quorum(times: list[float]) -> float:
         return sorted(times)[majority - 1]

@@ -23,7 +23,7 @@ def drawn(found: FaultResults, **changed: pd.DataFrame) -> go.Figure:
     return run_over_time(run, *(_of(run, tables[name]) for name in names))
 
 
-def _of(run: "pd.Series[str]", table: pd.DataFrame) -> pd.DataFrame:
+def _of(run: pd.Series[str], table: pd.DataFrame) -> pd.DataFrame:
     return table[table["run_id"] == run["run_id"]]
 
 

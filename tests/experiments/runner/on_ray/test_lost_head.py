@@ -47,7 +47,7 @@ def test_a_task_that_never_gets_its_id_reports_the_head(
     class Task:
         __hash__ = client.call
 
-        def remote(self, _: object) -> "Task":
+        def remote(self, _: object) -> Task:
             return self
 
     monkeypatch.setattr(ray_pool, "_as_task", lambda _: Task())

@@ -265,7 +265,7 @@ def test_invalid_addresses_of_clusters_are_refused(address: str) -> None:
         ray_connection.parse_address(address)
 
 
-def _connect(head: Head, mode: str | None, token: str | None) -> "subprocess.CompletedProcess[str]":
+def _connect(head: Head, mode: str | None, token: str | None) -> subprocess.CompletedProcess[str]:
     """Connect in a separate process that has only this token and this auth mode."""
     ours = {"HOME": str(head.folder), "RAY_ADDRESS": head.gcs}
     # Another test may have set this variable, which decides where the head listens.
@@ -275,7 +275,7 @@ def _connect(head: Head, mode: str | None, token: str | None) -> "subprocess.Com
     return _run(CONNECT, ours)
 
 
-def _run(program: str, environment: dict[str, str]) -> "subprocess.CompletedProcess[str]":
+def _run(program: str, environment: dict[str, str]) -> subprocess.CompletedProcess[str]:
     """Run a program with no other environment variables than these."""
     return subprocess.run(
         [sys.executable, "-c", program],

@@ -37,7 +37,7 @@ def run(live: RayBackend, **settings: object) -> tuple[Run, pd.DataFrame]:
     return with_bottleneck(ended.run.config, ended.result), ended.result.tables["counters"]
 
 
-def cores_by_host(row: Run, counters: pd.DataFrame, column: str) -> "pd.Series[float]":
+def cores_by_host(row: Run, counters: pd.DataFrame, column: str) -> pd.Series[float]:
     hosts = counters[counters["host"] >= 0]
     sums = sums_in_window(hosts, row["warmup_s"], row["duration_s"], by="host", columns=[column])
     return sums[column] / row["duration_s"]

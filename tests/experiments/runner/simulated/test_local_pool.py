@@ -35,7 +35,7 @@ class ImmediatePool:
         self.submitted: list[int] = []
         self._results: list[Any] = []
 
-    def __enter__(self) -> "ImmediatePool":
+    def __enter__(self) -> ImmediatePool:
         return self
 
     def __exit__(self, *_: object) -> None:
