@@ -27,5 +27,5 @@ def test_each_value_has_a_tick_only_if_their_labels_fit(
 def test_the_interval_of_a_lower_bound_does_not_stretch_the_figure() -> None:
     bounds, intervals = ("exact", "at least"), ((3.0, 5.5), (0.1, 52.0))
     series = Series("S-Paxos", "spaxos", (7, 11), (4.0, 2.6), bounds, intervals=intervals)
-    figure = draw_evidence(Evidence(x_title="Hosts", y_title="Speedup", series=(series,)))
-    assert figure.data[0].error_y.array == (1.5, 0)
+    evidence = Evidence(x_title="x", y_title="y", series=(series,), mark=Mark("claim", "y", 5))
+    assert draw_evidence(evidence).data[0].error_y.array == (1.5, 0)
