@@ -24,6 +24,7 @@ from actors.plugins.extensions import importing_users_code
 from actors.runtime.cores import available_cores
 from experiments.errors import RunFailed, WorkerLost
 from experiments.search_path import without_users_code
+from experiments.signals import signals_deferred
 
 REPORT_INTERVAL_S = 0.5
 """The minimum time between two reports of a call."""
@@ -132,6 +133,7 @@ class LocalWorkerPool(WorkerPool):
             connection.send((work, item))
         return connection
 
+    @signals_deferred()  # A process whose start is cut short would print a traceback.
     def _start(self) -> Connection:
         """Start a worker process, and return the connection to it."""
         parent_end, child_end = multiprocessing.Pipe()

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
+import pandas as pd
 import psutil
 import pytest
 import ray
@@ -81,13 +82,16 @@ def test_a_terminated_sweep_is_completed_by_the_next_run(
     assert len(ended.err.splitlines()) == 1
     assert len(family) > 3  # Ray was running.
     assert psutil.wait_procs(family, TIMEOUT_S)[1] == []
-    started = store.read_runs(out).set_index("run_id")["started_at"]
-    assert len(started) >= 1
+    saved = store.read_runs(out)
+    assert len(saved) >= 1
     resumed = run(*arguments, program=PAXOSCOPE, folder=decoys)
     assert resumed.code == 0, resumed
     _assert_no_foreign_output(resumed)
     _assert_results_are_complete(out)
-    assert store.read_runs(out).set_index("run_id")["started_at"][started.index].equals(started)
+    # A run that other tests have disturbed gets another attempt, and stays stored as well.
+    assert {*saved["started_at"]} <= {*pd.read_parquet(out / store.RUNS_FILE)["started_at"]}
+    undisturbed = saved[saved["disturbance"] <= 1]
+    assert {*undisturbed["started_at"]} <= {*store.read_runs(out)["started_at"]}
 
 
 @pytest.mark.long

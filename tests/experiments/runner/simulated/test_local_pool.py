@@ -14,7 +14,7 @@ from typing import Any
 import psutil
 import pytest
 
-from experiments.errors import RunFailed, WorkerLost
+from experiments.errors import RunFailed, Terminated, WorkerLost
 from experiments.runner.simulated import local_pool
 from experiments.runner.simulated.local_pool import (
     LocalWorkerPool,
@@ -22,6 +22,7 @@ from experiments.runner.simulated.local_pool import (
     Submitted,
     map_unordered,
 )
+from experiments.signals import signals_as_exceptions
 
 TIMEOUT_S = 120.0
 """Not imported from `tests.support.on_ray`, because each worker process would import Ray."""
@@ -165,6 +166,20 @@ def test_worker_processes_ignore_ctrl_c_but_their_parent_does_not() -> None:
 
 def wait_for_ever(_: int) -> None:
     threading.Event().wait()
+
+
+def test_a_signal_during_the_start_of_a_process_waits_until_the_pool_knows_it(monkeypatch) -> None:
+    start, started = multiprocessing.context.SpawnProcess.start, []
+
+    def start_and_terminate(process) -> None:
+        start(process)
+        started.append(process)
+        signal.raise_signal(signal.SIGTERM)
+
+    monkeypatch.setattr(multiprocessing.context.SpawnProcess, "start", start_and_terminate)
+    with pytest.raises(Terminated), signals_as_exceptions(), LocalWorkerPool(1) as workers:
+        workers.submit(abs, -1)
+    assert [process.exitcode for process in started] == [-signal.SIGKILL]
 
 
 def test_leaving_a_pool_kills_its_processes_and_no_others() -> None:

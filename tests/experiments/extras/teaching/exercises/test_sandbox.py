@@ -13,7 +13,6 @@ import socket
 import subprocess
 import sys
 import sysconfig
-import venv
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, suppress
 from pathlib import Path
@@ -116,14 +115,15 @@ def teacher(request: pytest.FixtureRequest, _bubblewrap: None) -> Iterator[Teach
     if request.param == "root" and os.getuid() != 0:
         pytest.skip("needs root")
     user = 0 if request.param == "root" else os.getuid() or NOBODY
-    needed = [Path(sys.base_prefix), *map(Path, site.getsitepackages()[:1])]
+    needed = [Path(sys.base_prefix).resolve(), *map(Path, site.getsitepackages()[:1])]
     folders = {folder for path in needed for folder in (path, *path.resolve().parents)}
     if user == NOBODY and not all(folder.stat().st_mode & 0o001 for folder in folders):
         pytest.skip("other users cannot read this Python")
     with TemporaryDirectory() as name:  # Other users cannot enter `tmp_path`.
         home = Path(name)
         checkout = clone_with_secrets(home / "paxoscope")
-        venv.create(checkout / ".venv", symlinks=True)
+        python = Path(sys.executable).resolve()  # A link to it may be in root's home folder.
+        subprocess.run([python, "-m", "venv", "--without-pip", checkout / ".venv"], check=True)
         packages = sysconfig.get_path("purelib", "venv", {"base": str(checkout / ".venv")})
         Path(packages, "tests.pth").write_text("\n".join([str(checkout), *site.getsitepackages()]))
         (home / "course/class/anna").mkdir(parents=True)
