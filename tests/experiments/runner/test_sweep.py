@@ -87,9 +87,9 @@ def test_a_row_contains_results_and_their_environment(tmp_path: Path) -> None:
 def test_a_row_contains_the_whole_configuration(tmp_path: Path) -> None:
     _sweep(tmp_path, FakeBackend())
     rows = store.read_runs(tmp_path).to_dict("records")
-    for row, run in zip(rows, expand(SUITE), strict=True):
-        settings = {key: row[key] for key in RunConfig.__struct_fields__}
-        assert msgspec.convert(settings, RunConfig) == run.config
+    stored = {row["run_id"]: {key: row[key] for key in RunConfig.__struct_fields__} for row in rows}
+    planned = {run.run_id: run.config for run in expand(SUITE)}
+    assert msgspec.convert(stored, dict[str, RunConfig]) == planned
 
 
 @pytest.mark.system

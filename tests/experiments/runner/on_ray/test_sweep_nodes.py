@@ -198,7 +198,7 @@ def test_a_peak_search_is_finished_on_the_grown_cluster(lab: Lab) -> None:
     suite = replace(SUITE, repeats=1, peak=True, loads_below_peak=0)
     assert set(lab.sweep(suite, new_nodes=2)) == {3}
     assert set(store.read_runs(lab.folder)["nodes"]) == {3}
-    assert missing_runs(suite, lab.folder) == []
+    assert missing_runs(prepare_sweep(suite, lab.folder).suite, lab.folder) == []
 
 
 @pytest.mark.parametrize("runs", [1, 2])
