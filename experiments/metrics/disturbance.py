@@ -73,5 +73,7 @@ def _spare_share(run: Run) -> float:
     On a saturated machine, clients and followers wait for cores. Batches then leave half full, so
     a host can use up its quota and still serve far fewer requests.
     """
+    if math.isnan(run["machine_share"]):  # On several nodes, that means no actor lacked a core.
+        return SATURATED_SHARE
     own_share = run["machine_share"] - run["background_cpu_share"]
     return max(IDLE_BACKGROUND_SHARE, SATURATED_SHARE - own_share)

@@ -27,6 +27,7 @@ CASES = {
     "absorbed by a quota of work": (run(0.4, 0.02, **AT_QUOTA_OF_WORK), False),
     "quota of work on a full machine": (run(0.36, 0.06, 0.62, **AT_QUOTA_OF_WORK), True),
     "machine filled by its own quotas": (run(0.03, 0.06, 0.95, **AT_QUOTA_OF_WORK), False),
+    "cluster without waits for a core": (run(0.08, 0.0, math.nan, **AT_QUOTA_OF_WORK), False),
     "below a quota of work": (run(0.4, 0.0, usual_probe_ms=0.1, limited_by="clients"), True),
     "starved of a quota of work": (run(0.4, 0.2, usual_probe_ms=0.1, limited_by="machine"), True),
     "starved by other programs": (run(0.08, 0.13), True),
