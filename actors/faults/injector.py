@@ -18,11 +18,12 @@ from actors.protocols.registry import Protocol
 from actors.protocols.speeds import Slowdown
 from actors.protocols.types import NodeId, ReplicaId, View
 
-"""Whether a fault has changed anything: a bool in the simulator, and an awaitable one on Ray."""
-
 
 class Injector[Hit: bool | Awaitable[bool]](ABC):
-    """Appends faults and their consequences to `events`. Subclasses wait until faults are due."""
+    """Appends faults and their consequences to `events`. Subclasses wait until faults are due.
+
+    `Hit` says whether a fault has changed anything: a bool in the simulator, an awaitable on Ray.
+    """
 
     def __init__(self, config: Config, protocol: Protocol, events: list[EventRow]) -> None:
         self.events = events

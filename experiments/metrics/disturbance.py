@@ -21,7 +21,7 @@ IDLE_BACKGROUND_SHARE = 0.05
 
 _COLUMNS = (
     *("background_cpu_share", "machine_share", "lost_quota_share", "usual_probe_ms", "limited_by"),
-    *CPU_COSTS,
+    *("nodes", *CPU_COSTS),
 )
 
 
@@ -73,7 +73,7 @@ def _spare_share(run: Run) -> float:
     On a saturated machine, clients and followers wait for cores. Batches then leave half full, so
     a host can use up its quota and still serve far fewer requests.
     """
-    if math.isnan(run["machine_share"]):  # On several nodes, that means no actor lacked a core.
+    if run["nodes"] != 1:  # `machine_share` then lacks the machines of hosts with a soft quota.
         return SATURATED_SHARE
     own_share = run["machine_share"] - run["background_cpu_share"]
     return max(IDLE_BACKGROUND_SHARE, SATURATED_SHARE - own_share)

@@ -377,9 +377,9 @@ _ABOUT_THE_MEASUREMENT = {
     BUSY_MACHINE: Rule(
         condition="In a run on Ray without a modelled CPU, other programs used more than "
         f"{BACKGROUND_SHARE_MAX:.0%} of a machine's CPU, or more than {IDLE_BACKGROUND_SHARE:.0%} "
-        "while a host was starved. A run that used up its soft quota is exempt, unless the machine "
-        "was saturated or the run is from a release up to 1.2. Of several attempts at a run, the "
-        "least disturbed one counts.",
+        "while a host was starved. A run that used up its soft quota is exempt, unless its only "
+        "node was saturated or the run is from a release up to 1.2. Of several attempts at a run, "
+        "the least disturbed one counts.",
         finds=are_disturbed,
         message="Other programs used {background_cpu_share:.0%} of the CPU during {runs}, which "
         "may have lowered throughput",

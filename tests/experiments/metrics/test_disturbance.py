@@ -11,7 +11,7 @@ from experiments.metrics.disturbance import are_disturbed, disturbance, is_distu
 
 def run(background_share: float, lost_share=math.nan, own_share=0.3, **columns):
     conditions = {"background_cpu_share": background_share, "lost_quota_share": lost_share}
-    machine = {"machine_share": background_share + own_share}
+    machine = {"nodes": 1, "machine_share": background_share + own_share}
     return dict.fromkeys(CPU_COSTS, 0.0) | conditions | machine | columns
 
 
@@ -27,7 +27,8 @@ CASES = {
     "absorbed by a quota of work": (run(0.4, 0.02, **AT_QUOTA_OF_WORK), False),
     "quota of work on a full machine": (run(0.36, 0.06, 0.62, **AT_QUOTA_OF_WORK), True),
     "machine filled by its own quotas": (run(0.03, 0.06, 0.95, **AT_QUOTA_OF_WORK), False),
-    "cluster without waits for a core": (run(0.08, 0.0, math.nan, **AT_QUOTA_OF_WORK), False),
+    "idle cluster": (run(0.08, 0.0, math.nan, nodes=4, **AT_QUOTA_OF_WORK), False),
+    "cluster with a busy client pod": (run(0.06, 0.0, 0.89, nodes=4, **AT_QUOTA_OF_WORK), False),
     "below a quota of work": (run(0.4, 0.0, usual_probe_ms=0.1, limited_by="clients"), True),
     "starved of a quota of work": (run(0.4, 0.2, usual_probe_ms=0.1, limited_by="machine"), True),
     "starved by other programs": (run(0.08, 0.13), True),
