@@ -217,8 +217,9 @@ def test_a_suite_runs_on_ray_without_linux_but_cannot_pin_cores(tmp_path: Path) 
         "0.3s pause replica 2; 0.6s resume replica 2; 0.9s kill replica 1; 1s restart replica 1"
     )
     (tmp_path / "s.toml").write_text(
-        f'{SUITE}duration_s = 2\n[cases.all]\ncrash_model = "full"\negress_mbit_s = 100\n'
-        f'faults = "{faults}"\n[cases.pinned]\ncores_per_host = 1\nprotocol = "jpaxos"\n'
+        f'repeats = 1\n{SUITE}duration_s = 2\n[cases.all]\ncrash_model = "full"\n'
+        f'egress_mbit_s = 100\nfaults = "{faults}"\n'
+        '[cases.pinned]\ncores_per_host = 1\nprotocol = "jpaxos"\n'
     )
     without_linux(tmp_path, "run s.toml --no-report", code=1)
     assert "default_worker.py" in (tmp_path / "processes").read_text()
@@ -232,7 +233,9 @@ def test_a_suite_runs_on_ray_without_linux_but_cannot_pin_cores(tmp_path: Path) 
 @pytest.mark.ray
 @pytest.mark.long
 def test_a_soft_quota_works_without_linux_but_warns_of_sleeping_cores(tmp_path: Path) -> None:
-    (tmp_path / "s.toml").write_text(f"{SUITE}duration_s = 3\nsoft_quota_cores = 0.05\n")
+    (tmp_path / "s.toml").write_text(
+        f"repeats = 1\n{SUITE}duration_s = 3\nsoft_quota_cores = 0.05\n"
+    )
     without_linux(tmp_path, "run s.toml --no-report")
     runs = store.read_runs(tmp_path / "results" / "s")
     assert runs["cpu_cores_leader_host"].item() == pytest.approx(0.05, rel=0.1)
