@@ -147,8 +147,12 @@ def test_features_combine(names, tmp_path, monkeypatch) -> None:
     assert "worse" not in {*comparison.points["verdict"]}, comparison
     if varied:
         extended = run(tmp_path / "extended", with_axes)
+        expected = results.table(by_load=True)
         for same in (extended, paxoscope.load(extended.folder)):
-            pd.testing.assert_frame_equal(same.table(by_load=True), results.table(by_load=True))
+            table = same.table(by_load=True)
+            if load == "auto":  # A single point has had a whole curve, and keeps its rates.
+                table = table[table["arrival_rate_rps"].isin(expected["arrival_rate_rps"])]
+            pd.testing.assert_frame_equal(table.reset_index(drop=True), expected)
             assert same.findings.sentence == results.findings.sentence
             assert same.figures == results.figures
 
