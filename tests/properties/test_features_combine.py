@@ -147,10 +147,13 @@ def test_features_combine(names, tmp_path, monkeypatch) -> None:
     assert "worse" not in {*comparison.points["verdict"]}, comparison
     if varied:
         extended = run(tmp_path / "extended", with_axes)
-        expected = results.table(by_load=True)
+        # With an automatic load, a single point has had a whole curve, and keeps its rates.
+        # Their runs may add a note to every row.
+        ignored = ["notes"] if load == "auto" else []
+        expected = results.table(by_load=True).drop(columns=ignored)
         for same in (extended, paxoscope.load(extended.folder)):
-            table = same.table(by_load=True)
-            if load == "auto":  # A single point has had a whole curve, and keeps its rates.
+            table = same.table(by_load=True).drop(columns=ignored)
+            if load == "auto":
                 table = table[table["arrival_rate_rps"].isin(expected["arrival_rate_rps"])]
             pd.testing.assert_frame_equal(table.reset_index(drop=True), expected)
             assert same.findings.sentence == results.findings.sentence
