@@ -42,6 +42,7 @@ class LastOccurrence:
         return is_last
 
 
+U8 = np.dtype(np.uint8)
 U32 = np.dtype("<u4")
 VARIABLE_SIZE = 0xFFFF_FFFF
 HEADER = struct.Struct("<II")
@@ -239,9 +240,7 @@ class RequestBatch:
         numbers = np.frombuffer(buffer, U32, 2 * count, HEADER_BYTES)
         clients, sequences = numbers[:count], numbers[count:]
         if not has_sizes:
-            flat = np.frombuffer(
-                buffer, np.uint8, count * size, HEADER_BYTES + REQUEST_HEADER_BYTES * count
-            )
+            flat = np.frombuffer(buffer, U8, count * size, fixed_bytes - count * size)
             return cls(clients, sequences, ByteStringArray(count, size, None, flat))
         sizes = np.frombuffer(buffer, U32, count, HEADER_BYTES + REQUEST_HEADER_BYTES * count)
         payload_bytes = int(sizes.sum(dtype=np.uint64))

@@ -71,15 +71,17 @@ def is_member(address: NodeId, replicas: int) -> bool:
     return address.role != "client_actor" and 0 <= address.number < replicas
 
 
-@cache  # Each message that is sent or received asks.
-def is_host_local(one: NodeId, other: NodeId) -> bool:
-    """Return whether two nodes share a host.
+def neighbour_of(address: NodeId) -> NodeId | None:
+    """Return the other node of a host: a replica's coordinator, or a coordinator's replica."""
+    if address.role == "client_actor":
+        return None
+    return NodeId("coordinator" if address.role == "replica" else "replica", address.number)
 
-    Only the replica and the coordinator of the same number do.
-    """
-    if one.number != other.number:
-        return False
-    return one.role != other.role and "client_actor" not in (one.role, other.role)
+
+@cache  # Modelled hosts ask for each message.
+def is_host_local(one: NodeId, other: NodeId) -> bool:
+    """Return whether two nodes share a host."""
+    return other == neighbour_of(one)
 
 
 class ProtocolError(Exception):

@@ -15,7 +15,7 @@ from functools import partial
 from actors.protocols.clients.client_pool import ARRIVAL
 from actors.protocols.messages import Message, kind_of
 from actors.protocols.node import ConnectionObserver, Effect, Node, Send, SetTimer, Throttle
-from actors.protocols.types import NodeId, RemoteProtocolError, is_host_local
+from actors.protocols.types import NodeId, RemoteProtocolError, neighbour_of
 from actors.runtime.group_commit import DiskModel, GroupCommit
 from actors.runtime.journal import RecordFile
 from actors.runtime.sampled_runner import SampledRunner
@@ -49,6 +49,7 @@ class NodeRunner(SampledRunner):
         super().__init__(me, clock)
         self.transport = connect(self)
         self._node = node
+        self._neighbour = neighbour_of(me)
         self._journal = journal
         self._quota = quota
         self._group_commit: GroupCommit | None = None
@@ -104,7 +105,7 @@ class NodeRunner(SampledRunner):
         if self.failed.done() or not self._has_started:
             return
         now = self._clock.now()
-        local = is_host_local(self.me, sender)
+        local = sender == self._neighbour
         try:
             for message, size in zip(messages, sizes, strict=True):
                 self.metrics.received(kind_of(message), size, local)
@@ -164,11 +165,12 @@ class NodeRunner(SampledRunner):
 
     def _encode(self, effect: Send, by_receiver: defaultdict[NodeId, list[bytes]]) -> None:
         """Encode a message once, and append it to the list of each receiver in `by_receiver`."""
-        self.transport.decoder.check(effect.message)
-        encoded = encode(effect.message)
-        message_type, size = kind_of(effect.message), len(encoded)
+        message = effect.message
+        self.transport.decoder.check(message)
+        encoded = encode(message)
+        message_type, size = kind_of(message), len(encoded)
         for to in effect.to:
-            self.metrics.sent(message_type, size, is_host_local(self.me, to))
+            self.metrics.sent(message_type, size, to == self._neighbour)
             by_receiver[to].append(encoded)
 
     def _set_timer(self, timer: SetTimer) -> None:

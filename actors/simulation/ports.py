@@ -1,19 +1,17 @@
 """The network ends of simulated nodes, and the bundles of messages that travel between them."""
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 
 import msgspec
 
 from actors.host_limits.actor_limits import ActorLimits
 from actors.protocols.node import Send
-from actors.protocols.types import NodeId, Role
+from actors.protocols.types import neighbour_of
 from actors.runtime.metrics import BIN_S, ActorMetrics
 from actors.simulation.process import Process
 from actors.simulation.recording import MessageRecord
 from actors.transport.transport import Traffic
-
-_OTHER_ROLES: Mapping[Role, Role] = {"replica": "coordinator", "coordinator": "replica"}
 
 
 class Bundle(msgspec.Struct, frozen=True):
@@ -52,8 +50,7 @@ class Port:
     def __init__(self, process: Process, limits: ActorLimits | None) -> None:
         self.process = process
         self.limits = limits
-        role, host = process.address
-        self.neighbour = NodeId(_OTHER_ROLES[role], host) if role in _OTHER_ROLES else None
+        self.neighbour = neighbour_of(process.address)
         """The other node of its host, to which messages are local."""
         self.metrics = ActorMetrics(BIN_S, cpu_s=lambda: 0.0, rss_bytes=lambda: 0.0)
         self.outbox: list[Send] = []

@@ -98,10 +98,11 @@ def frames(encoded: Sequence[bytes], frame_bytes_max: int, *, apart: bool = Fals
 
     Raise LocalProtocolError if a message is too large for a frame.
     """
-    if len(encoded) == 1:
-        size = len(encoded[0])
-        return Frames(1, FRAME_BYTES_MIN + size, [_head(1, size, frame_bytes_max), encoded[0]])
     capacity = 0 if apart else min(FULL_FRAME_BYTES, frame_bytes_max) - ARRAY_HEAD_BYTES_MAX
+    size = sum(map(len, encoded))
+    if len(encoded) == 1 or 0 < size <= capacity:  # One frame, without a step per message.
+        head = _head(len(encoded), size, frame_bytes_max)
+        return Frames(1, len(head) + size, [head, *encoded])
     chunks: list[bytes] = []
     first, size = 0, 0
     for index, message in enumerate(encoded):

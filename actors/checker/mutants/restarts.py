@@ -2,7 +2,6 @@
 
 # ruff: noqa: D401 - the docstrings of mutants describe bugs.
 
-import copy
 from collections import deque
 from collections.abc import Iterable, Sequence
 from typing import Any
@@ -11,7 +10,7 @@ from msgspec.structs import replace
 
 from actors.checker.mutant import BOTH, MENCIUS, RAFT, SPAXOS, mutant
 from actors.protocols.execution.digests import ExecutionDigests
-from actors.protocols.execution.executor import Executor
+from actors.protocols.execution.executor import Executor, ReplyCache
 from actors.protocols.log.catch_up import CatchUp
 from actors.protocols.log.durable_state import (
     AcceptNoOpsRecord,
@@ -254,7 +253,7 @@ def snapshot_short_of_a_key(self: KvService, snapshot: bytes) -> None:
 @mutant(Executor.restore, "snapshots", "full", protocols=BOTH)
 def snapshot_without_replies(self: Executor, snapshot: bytes) -> None:
     """A replica that installs a snapshot keeps the replies that it had stored before."""
-    replies = copy.deepcopy(self._replies)
+    replies, self._replies = self._replies, ReplyCache(len(self.last_sequence))
     snapshot_without_replies.original(self, snapshot)
     self._replies = replies
 

@@ -18,6 +18,9 @@ from actors.protocols.node import EffectBuffer
 from actors.protocols.request_batch import EMPTY, U32, LastOccurrence, RequestBatch, U32s
 from actors.protocols.types import NodeId, RemoteProtocolError
 
+_CLIENT_ACTORS = [NodeId("client_actor", number) for number in range(CLIENT_ACTORS_MAX)]
+"""The addresses by number, so that a reply need not create one."""
+
 
 class ClientSessions:
     """The pending requests of a host, and the client actor of each client."""
@@ -143,7 +146,7 @@ class ClientSessions:
         if replies.count == 1:
             client_actor, frame = self._client_actor_of[replies.clients.item()], replies.encode()
             self._out.tracer.mark(REPLIED, frame)
-            self._out.send(NodeId("client_actor", client_actor), Replies(frame))
+            self._out.send(_CLIENT_ACTORS[client_actor], Replies(frame))
             return
         for client_actor, rows in self._group_by_client_actor(replies):
             self._send(client_actor, rows)
@@ -184,11 +187,10 @@ class ClientSessions:
                 yield client_actor, piece.where(actors_of_piece == client_actor)
 
     def _send(self, client_actor: int, replies: RequestBatch) -> None:
-        receiver = NodeId("client_actor", client_actor)
         frames = [*replies.encode_chunks(self._rows_per_frame)]
         self._out.tracer.mark(REPLIED, frames[0] if len(frames) == 1 else replies.encode_ids())
         for frame in frames:
-            self._out.send(receiver, Replies(frame))
+            self._out.send(_CLIENT_ACTORS[client_actor], Replies(frame))
 
     def counts(self) -> dict[str, float]:
         """Return the numbers of admitted requests and sent replies."""
@@ -205,7 +207,7 @@ class ClientSessions:
         self._sequences[waiting] = 0
         self.pending = 0
         for client_actor in sorted(client_actors):
-            self._out.send(NodeId("client_actor", client_actor), Redirect(leader))
+            self._out.send(_CLIENT_ACTORS[client_actor], Redirect(leader))
         self._throttle()
 
     def _throttle(self) -> None:

@@ -228,18 +228,25 @@ class ReplyCache:
         self._short: Bytes = np.zeros((clients, REPLY_BYTES_INLINE), np.uint8)
         self._sizes: U32s = np.zeros(clients, U32)  # VARIABLE_SIZE: in `_long`.
         self._long: dict[int, bytes] = {}
+        # The same memory: single elements are faster to access.
+        self._short_bytes = self._short.reshape(-1).data
+        self._size_of = self._sizes.data
 
     def store(self, clients: U32s, replies: ByteStringArray) -> None:
         """Replace the replies to `clients`, which are distinct."""
-        if replies.sizes is None and replies.size <= REPLY_BYTES_INLINE:
-            is_one = replies.count == 1
-            rows = clients.item() if is_one else clients
-            self._sizes[rows] = replies.size
-            self._short[rows, : replies.size] = replies.buffer if is_one else replies.matrix
-            return
-        for client, reply in zip(clients.tolist(), replies.values(), strict=True):
-            self._sizes[client] = VARIABLE_SIZE
-            self._long[client] = reply
+        size = replies.size
+        if replies.sizes is not None or size > REPLY_BYTES_INLINE:
+            for client, reply in zip(clients.tolist(), replies.values(), strict=True):
+                self._sizes[client] = VARIABLE_SIZE
+                self._long[client] = reply
+        elif replies.count == 1:
+            client = clients.item()
+            start = client * REPLY_BYTES_INLINE
+            self._size_of[client] = size
+            self._short_bytes[start : start + size] = replies.buffer.tobytes()
+        else:
+            self._sizes[clients] = size
+            self._short[clients, :size] = replies.matrix
 
     def find(self, clients: U32s) -> ByteStringArray:
         """Return the last replies to `clients`."""

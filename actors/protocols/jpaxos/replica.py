@@ -114,7 +114,7 @@ class JPaxosReplica(LogReplica):
         self._now = now
         if type(message) is Requests:
             self._sessions.on_requests(sender, message)
-        elif not self._routes.on_message(sender, message, now):
+        elif self._routes.is_direct or not self._routes.on_message(sender, message, now):
             super().on_message(sender, message, now)
 
     def on_timer(self, name: str, now: float) -> None:

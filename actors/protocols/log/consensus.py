@@ -58,7 +58,8 @@ class Consensus(Part):
         """Knows the open proposals of a leader."""
         self._log = log
         self._next: Instance = 0
-        self._value_bytes_max = 0  # The largest value so far.
+        self._value_bytes_max = -1  # The largest value so far.
+        self._open_instances_max = config.window  # For values of that size.
         self._announce_at_once = announce_at_once and config.accept_to == "leader"
         self._are_reads_waiting = (
             config.reads_from == "any_replica" and config.accept_to == "leader"
@@ -172,8 +173,8 @@ class Consensus(Part):
         A promise contains all undecided values that its sender has accepted, and should fill at
         most half a frame. A whole window is always allowed.
         """
-        self._value_bytes_max = max(self._value_bytes_max, len(value))
-        instances_fitting = (
-            self._config.frame_bytes_max // 2 // (self._value_bytes_max + ACCEPTED_BYTES)
-        )
-        return max(self._config.window, instances_fitting)
+        if len(value) > self._value_bytes_max:
+            self._value_bytes_max = len(value)
+            instances_fitting = self._config.frame_bytes_max // 2 // (len(value) + ACCEPTED_BYTES)
+            self._open_instances_max = max(self._config.window, instances_fitting)
+        return self._open_instances_max

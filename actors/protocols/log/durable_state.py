@@ -167,7 +167,8 @@ class DurableState:
 
     def vote(self, instance: Instance, view: View, value: bytes) -> None:
         """Store a vote."""
-        self._keep(AcceptRecord(instance, view, value))
+        if self.persists_votes or self.observer is not None:  # Otherwise nobody needs the record.
+            self._keep(AcceptRecord(instance, view, value))
 
     def skip(self, first: Instance, end: Instance) -> None:
         """Store a skip, so that no later incarnation uses these instances."""

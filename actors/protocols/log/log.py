@@ -94,7 +94,8 @@ class Log:
         entry = self._entries.get(instance)
         if entry is None:
             entry = self._entries[instance] = Entry()
-            self.end = max(self.end, instance + 1)
+            if instance >= self.end:
+                self.end = instance + 1
         return entry
 
     def accept(self, instance: Instance, view: View, value: bytes) -> None:

@@ -183,7 +183,8 @@ class Paxos(Consensus):
         """Phase 2a: accept the leader's value."""
         if not self._follow(sender, message.view):
             return
-        self.learn_decided_below(message.view, message.undecided)
+        if message.undecided > self._log.first_undecided:
+            self.learn_decided_below(message.view, message.undecided)
         if self.is_too_far_ahead(message.instance, message.value):
             self._postpone(message)  # Catch-up is in progress.
             return
@@ -227,7 +228,8 @@ class Paxos(Consensus):
         """Count the vote."""
         if message.view < self.view:
             return  # A newer leader has learned of the values that these votes could decide.
-        self._advance_view(message.view)
+        if message.view > self.view:
+            self._advance_view(message.view)
         if self.is_leader:
             self._peers[sender].record_vote(message.instance, now + self._peers.suspect_s)
             self.retransmitter.record_answer(message.instance, sender, now)
@@ -279,6 +281,8 @@ class Paxos(Consensus):
 
     def _follow(self, leader: ReplicaId, view: View) -> bool:
         """Join the view of a leader or candidate. Return false if it is lower than this one."""
+        if view == self.view and leader == self.leader:
+            return True
         if view < self.view:
             return False  # The sender learns of the newer view from a Prepare or Alive.
         if leader_of(view, self._replicas) != leader:

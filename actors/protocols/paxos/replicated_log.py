@@ -60,7 +60,7 @@ class ReplicatedLog(LeaderLog):
         self._leadership.catch_up_now(sender, now)
 
     def _on_propose(self, sender: ReplicaId, message: Propose, now: float) -> None:
-        if message.view >= self.view:
+        if message.view >= self._consensus.view:
             self.catch_up.record_proposal(message.instance, now)
         self._consensus.on_propose(sender, message, now)
         self.catch_up.record_peer_progress(sender, message.undecided, now)
