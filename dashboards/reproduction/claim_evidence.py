@@ -14,7 +14,7 @@ import plotly.graph_objects as go
 
 from dashboards.figures.drawing import bound_marks
 from dashboards.figures.style import theme
-from experiments.analysis import Estimate
+from experiments.reproduction.claim import estimates_of
 from experiments.storage.claim_evidence import Evidence, Mark, Series
 from experiments.text import figure_text, format_significant
 
@@ -84,10 +84,9 @@ def _trace_attributes(series: Series) -> dict[str, Any]:
 
 def drawn_intervals(series: Series) -> list[tuple[float, float]]:
     """Return the ends of each value's error bar. As in tables, a lower bound has none."""
-    intervals = series.intervals or [(y, y) for y in series.y]
     return [
-        (y, y) if Estimate(y, *ends, bound).may_be_higher else ends
-        for y, ends, bound in zip(series.y, intervals, series.bounds, strict=True)
+        (each.value, each.value) if each.may_be_higher else (each.low, each.high)
+        for each in estimates_of(series)
     ]
 
 

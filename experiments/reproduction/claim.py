@@ -118,6 +118,13 @@ def series_of(
     )
 
 
+def estimates_of(series: Series) -> list[Estimate]:
+    """Return the values of a series with their intervals and bounds, in the order of its x."""
+    intervals = series.intervals or [(y, y) for y in series.y]
+    values = zip(series.y, intervals, series.bounds, strict=True)
+    return [Estimate(y, low, high, bound) for y, (low, high), bound in values]
+
+
 def grade(*, reproduced: bool, trend: bool) -> Verdict:
     """Return the best verdict whose condition holds."""
     if reproduced:

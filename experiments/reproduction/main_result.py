@@ -15,6 +15,7 @@ from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.warnings.result_checks import check_results
 from experiments.analysis.warnings.rules import RULES, TOO_SHORT
 from experiments.reproduction import of_paper, of_real_hosts
+from experiments.reproduction.claim import estimates_of
 from experiments.reproduction.claims import find_claim
 from experiments.reproduction.paper_rules import CLAIMED_TO_GROW_UP_TO
 from experiments.reproduction.readings import (
@@ -88,11 +89,9 @@ def read_main_result(folder: Path, score: Score) -> MainResult:
 
 
 def _speedups(series: Series) -> dict[int, Estimate]:
-    intervals = series.intervals or [(speedup, speedup) for speedup in series.y]
-    values = zip(series.x, series.y, intervals, series.bounds, strict=False)
     return {
-        int(hosts): Estimate(speedup, low, high, bound)
-        for hosts, speedup, (low, high), bound in values
+        int(hosts): speedup
+        for hosts, speedup in zip(series.x, estimates_of(series), strict=True)
         if int(hosts) <= CLAIMED_TO_GROW_UP_TO
     }
 
