@@ -147,17 +147,29 @@ def test_features_combine(names, tmp_path, monkeypatch) -> None:
     assert "worse" not in {*comparison.points["verdict"]}, comparison
     if varied:
         extended = run(tmp_path / "extended", with_axes)
-        # With an automatic load, a single point has had a whole curve, and keeps its rates.
-        # Their runs may add a note to every row.
-        ignored = ["notes"] if load == "auto" else []
-        expected = results.table(by_load=True).drop(columns=ignored)
+        expected = results.table(by_load=True)
         for same in (extended, paxoscope.load(extended.folder)):
-            table = same.table(by_load=True).drop(columns=ignored)
+            table = same.table(by_load=True)
             if load == "auto":
-                table = table[table["arrival_rate_rps"].isin(expected["arrival_rate_rps"])]
-            pd.testing.assert_frame_equal(table.reset_index(drop=True), expected)
+                table = without_kept_curve(table, expected, first.table(by_load=True))
+            pd.testing.assert_frame_equal(table, expected)
             assert same.findings.sentence == results.findings.sentence
             assert same.figures == results.figures
+
+
+def without_kept_curve(
+    table: pd.DataFrame, expected: pd.DataFrame, of_first: pd.DataFrame
+) -> pd.DataFrame:
+    """Assert that an extended sweep has kept the curve of its single first point, and remove it.
+
+    The runs of that curve may add a note about the whole sweep, which all rows then share.
+    """
+    rate = "arrival_rate_rps"
+    assert {*table[rate]} == {*expected[rate], *of_first[rate]}
+    table = table[table[rate].isin(expected[rate])].reset_index(drop=True)
+    notes = [each.split("; ") for each in table["notes"]]
+    added = set.intersection(*map(set, notes)) - {*"; ".join(expected["notes"]).split("; ")}
+    return table.assign(notes=["; ".join(x for x in each if x not in added) for each in notes])
 
 
 def _without(settings: dict, keys) -> dict:

@@ -9,7 +9,6 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
-import pandas as pd
 import psutil
 import pytest
 import ray
@@ -69,6 +68,8 @@ def test_a_terminated_sweep_is_completed_by_the_next_run(
     """Only the requested service is imported from the current folder."""
     (decoys / "own_by_test.py").write_text(CUSTOM_SERVICE)
     arguments = ("run", str(suite), "--out", str(out), "--set", "service=own_by_test:SERVICE")
+    # Other tests cannot disturb a modelled CPU, so no finished run has a reason to be repeated.
+    arguments += ("--set", "cpu_us_per_executed_request=10000")
     command = Command(*arguments, program=PAXOSCOPE, folder=decoys)
     try:
         command.read_until("[1/2]")
@@ -88,10 +89,7 @@ def test_a_terminated_sweep_is_completed_by_the_next_run(
     assert resumed.code == 0, resumed
     _assert_no_foreign_output(resumed)
     _assert_results_are_complete(out)
-    # A run that other tests have disturbed gets another attempt, and stays stored as well.
-    assert {*saved["started_at"]} <= {*pd.read_parquet(out / store.RUNS_FILE)["started_at"]}
-    undisturbed = saved[saved["disturbance"] <= 1]
-    assert {*undisturbed["started_at"]} <= {*store.read_runs(out)["started_at"]}
+    assert {*saved["started_at"]} <= {*store.read_runs(out)["started_at"]}
 
 
 @pytest.mark.long

@@ -47,7 +47,7 @@ def test_an_unknown_run_is_reported(root: Path) -> None:
 
 @pytest.mark.long
 def test_a_run_of_an_unknown_backend_shows_its_name(tmp_path: Path) -> None:
-    assert "of-tomorrow" in texts(
+    assert "repeat 1, on 3 machines; of-tomorrow, of one" in texts(
         page_of(tmp_path, runs_of(clients=(16,)).assign(backend="of-tomorrow"))
     )
 
