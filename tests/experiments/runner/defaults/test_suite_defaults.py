@@ -189,6 +189,17 @@ def test_a_built_in_suite_states_all_that_its_rows_depend_on(name):
     assert not any(point.fitted for point in points)
 
 
+def test_a_built_in_suite_with_a_slow_host_says_whether_to_wait_for_it():
+    """Otherwise a correction would wait for it, and so change what the suite studies."""
+    left_open = {
+        name
+        for name in built_in_suites()
+        for point, given in load_suite(name).described()
+        if point.slow_hosts and "lagging_replicas" not in given
+    }
+    assert left_open == set()
+
+
 def test_a_curve_with_a_p99_limit_has_the_same_quota_at_every_rate(laptop):
     laptop.run(None, protocol="jpaxos", p99_limit_ms=10, repeats=1)
     assert {config.soft_quota_cores for config in laptop.ran} == {0.2}
