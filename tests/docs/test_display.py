@@ -1,4 +1,4 @@
-"""What docs/guides/teaching.md#teach-with-the-playground promises to a protocol of your own."""
+"""What docs/guides/teaching.md#show-your-own-protocol promises to a protocol of your own."""
 
 from typing import Any
 

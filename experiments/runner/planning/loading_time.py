@@ -1,6 +1,6 @@
 """Estimates how long clients on Ray take to load a key-value store. No result depends on it.
 
-The constants are fitted to the runs in docs/reference/sweeps.md#key-value-workloads.
+The constants are fitted to the runs in docs/reference/sweeps.md#loading.
 """
 
 from msgspec.structs import replace
