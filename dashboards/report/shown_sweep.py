@@ -209,6 +209,14 @@ class ShownSweep:
         choice = place.choice.with_options(**options)
         return Drawn(place._replace(choice=choice), self._cache.first_figures[choice])
 
+    def levelled(self, figure: go.Figure) -> go.Figure:
+        """Return a figure of the first screen, at least as tall as the one beside it."""
+        drawn = (each.figure for each in self.first_figures)
+        height_px = max(each.layout.height for each in drawn if not isinstance(each, Failure))
+        if figure.layout.height >= height_px:
+            return figure
+        return go.Figure(figure).update_layout(height=height_px)  # The cache keeps its own.
+
     @cached_property
     def cards(self) -> Sequence[Card | Failure]:
         """The cards below the table, with a face for each position of their switches."""

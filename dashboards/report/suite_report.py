@@ -217,9 +217,10 @@ def _with_percentiles(shown: ShownSweep, drawn: Drawn) -> _Shown | Failure:
     for name in first_screen.percentiles(own) if place.has_percentiles else ():
         other = figure if name == own else shown.drawn(place, {"percentile": name}).figure
         if not isinstance(other, Failure):
-            percentiles[name] = html.figure_json(other)
+            percentiles[name] = html.figure_json(shown.levelled(other))
     width_min_px = facts_of(figure).get("width_min_px", 0)
-    return _Shown(html.figure_markup(figure), place.is_wide, percentiles, width_min_px)
+    markup = html.figure_markup(shown.levelled(figure))
+    return _Shown(markup, place.is_wide, percentiles, width_min_px)
 
 
 def _period(runs: pd.DataFrame) -> str:

@@ -3,7 +3,6 @@
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-import plotly.graph_objects as go
 from dash import html
 
 from dashboards.app.components import bare_graph, error_alert, figure_help
@@ -27,8 +26,6 @@ def graph_name(plot: theme.FigureType[...]) -> str:
 def card(shown: ShownSweep) -> Any:
     """Return the card with the figures side by side, and their controls."""
     figures, ratio_map, cell = shown.first_figures, shown.ratio_map, shown.cell
-    # A resized window stretches both to their row's height, and a redraw must not undo that.
-    heights = [each.figure.layout.height for each in figures if isinstance(each.figure, go.Figure)]
     halves = []
     for each in figures:
         tools = [percentile_switch(shown.drawn_percentile)] if each.place.has_percentiles else []
@@ -45,10 +42,8 @@ def card(shown: ShownSweep) -> Any:
                 style = {"--width-min": f"{facts_of(each.figure)['width_min_px']}px"}
                 parts.append(html.Div(graph, className="ratio-map", style=style))
             else:
-                level = each.figure
-                if level.layout.height < max(heights):
-                    level = go.Figure(level).update_layout(height=max(heights))
-                parts += bare_graph(name, level, code)
+                # A resized window stretches both to their row's height. A redraw must keep that.
+                parts += bare_graph(name, shown.levelled(each.figure), code)
         halves.append(html.Div(parts))
     if ratio_map:
         halves.append(_cell_selector(ratio_map, cell))

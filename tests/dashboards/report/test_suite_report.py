@@ -62,6 +62,12 @@ def test_the_report_is_one_file_in_the_result_folder(page: str) -> None:
     assert "Paxoscope: synthetic" in page
 
 
+@pytest.mark.system
+def test_the_two_figures_of_the_first_screen_have_one_height(page: str) -> None:
+    left, right, *_ = re.findall(r'style="height:(\d+)px; width:100%;"', page)
+    assert left == right
+
+
 @pytest.mark.long
 def test_the_report_begins_with_the_description_of_its_suite(tmp_path: Path) -> None:
     write_results(tmp_path, SMALL, Suite(name="synthetic", description="What does it cost?"))
