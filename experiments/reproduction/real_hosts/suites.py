@@ -33,7 +33,7 @@ class _Length(NamedTuple):
 
 
 _QUICK_LENGTHS = {
-    REPLICAS: _Length(repeats=2, warmup_s=2.5, duration_s=5),
+    REPLICAS: _Length(repeats=2, warmup_s=3, duration_s=5),
     # Replies arrive a whole window at a time. On 7 hosts with 10 Mbit/s, JPaxos answers three
     # windows per second, so 16 s resolve its throughput to 2%.
     LINKS: _Length(repeats=2, warmup_s=3, duration_s=16),
@@ -51,8 +51,8 @@ _FULL_LENGTHS = {
     CRASHES: _Length(REPEATS_FOR_CONFIDENCE, warmup_s=1, duration_s=10),
 }
 
-_QUICK_SPAXOS_WARMUPS_S = {3: 3.0, 5: 3.5, 7: 4.0, 9: 5.0, 11: 5.5}
-"""Three latencies at the peak under a small quota, by host count. JPaxos has a lower latency."""
+_QUICK_SPAXOS_WARMUPS_S = {3: 4.0, 5: 4.0, 7: 4.5, 9: 5.0, 11: 5.5}
+"""By host count: three latencies at the peak on the slowest machine, and a fifth more for noise."""
 
 _QUICK_CLIENTS = (100, 1000, 5000, 15_000, 20_000)
 """The loads of the client curve. The last two fill every host's window with full batches.
