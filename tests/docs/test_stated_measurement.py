@@ -3,6 +3,7 @@
 import re
 
 from experiments.reproduction.main_claim import ratios_by_hosts
+from experiments.reproduction.of_real_hosts import scorecard
 from experiments.reproduction.real_hosts.peak_table import peak_rows
 from experiments.reproduction.real_hosts.stored import built_in_measurement
 from experiments.schema.phases import PHASES
@@ -30,6 +31,13 @@ def test_the_manual_has_its_latency_breakdown() -> None:
     stated = {label: cells[:2] for label, *cells in rows(ON_LATENCY)}
     for phase in PHASES:
         assert stated[phase.label] == [f"{ms:.2f}" for ms in AT_LIGHT_LOAD[phase.column]]
+
+
+def test_the_validation_has_its_model_errors() -> None:
+    scores = {score["id"]: score for score in scorecard(BUILT_IN.hardware, BUILT_IN.points)}
+    errors = re.findall(r"([+-]\d+%) \(", scores["real-model"]["ours"])
+    stated = section(read("internals/validation.md"), "Our own protocols on emulated hosts")
+    assert re.findall(r"[+-]\d+%", stated) == errors
 
 
 def test_its_gains_are_within_the_ranges_of_the_readme() -> None:

@@ -35,7 +35,7 @@ class _Length(NamedTuple):
 _QUICK_LENGTHS = {
     REPLICAS: _Length(repeats=2, warmup_s=3, duration_s=5),
     # Replies arrive a whole window at a time. On 7 hosts with 10 Mbit/s, JPaxos answers three
-    # windows per second, so 16 s resolve its throughput to 2%.
+    # windows per second, so 16 s cover about 50 of them.
     LINKS: _Length(repeats=2, warmup_s=3, duration_s=16),
     # Under a soft quota, JPaxos queues its highest load for two seconds.
     CLIENTS: _Length(repeats=1, warmup_s=2, duration_s=3),
@@ -52,7 +52,7 @@ _FULL_LENGTHS = {
 }
 
 _QUICK_SPAXOS_WARMUPS_S = {3: 4.0, 5: 4.0, 7: 4.5, 9: 5.0, 11: 5.5}
-"""By host count: three latencies at the peak on the slowest machine, and a fifth more for noise."""
+"""By host count: three latencies at the peak on a slow machine, with a margin for noise."""
 
 _QUICK_CLIENTS = (100, 1000, 5000, 15_000, 20_000)
 """The loads of the client curve. The last two fill every host's window with full batches.

@@ -5,6 +5,7 @@ import pytest
 from experiments.reproduction.of_real_hosts import why_not_testable
 from experiments.reproduction.real_hosts import suites
 from experiments.reproduction.real_hosts.hardware import Hardware
+from experiments.reproduction.real_hosts.stored import built_in_measurement
 from experiments.suite.measured_suites import CLIENTS, CRASHES, LINKS, NAMES, REPLICAS, UNLOADED
 from tests.experiments.reproduction.real_hosts.made_up import cluster, laptop
 
@@ -34,6 +35,15 @@ def test_every_run_is_real_and_fits_the_hardware(hardware: Hardware, quick: bool
     peaks = planned[REPLICAS]
     skipped = {9} if quick and hardware.has_quota and hardware.hosts_max == 11 else set()
     assert {config.replicas for config in peaks.points()} == set(hardware.host_counts) - skipped
+
+
+def test_a_quick_warm_up_outlasts_three_latencies_of_a_run_that_is_a_tenth_slower() -> None:
+    """The latencies are those of the built-in measurement."""
+    built_in = built_in_measurement()
+    rates_rps = built_in.points[REPLICAS].set_index(["protocol", "replicas"])["throughput_rps"]
+    for point in suites.suites_for(built_in.hardware, quick=True)[REPLICAS].points():
+        latency_s = point.clients / rates_rps[point.protocol, point.replicas]  # Little's law.
+        assert point.warmup_s >= 3 * latency_s / 0.9, point
 
 
 @pytest.mark.parametrize("quick", [True, False])
