@@ -68,4 +68,5 @@ def test_a_sweep_on_ray_reaches_its_report_and_the_dashboard(tmp_path: Path) -> 
         dashboard.kill()
     for page in ((folder / "report.html").read_text(encoding="utf-8"), served):
         for throughput_rps in runs["throughput_rps"]:
-            assert re.search(rf'[>"]\s*{format_three_digits(throughput_rps)}\b', page)
+            # The whole text of an element, as in a table cell. Dash's JSON escapes the brackets.
+            assert re.search(rf"(>|\\u003e){format_three_digits(throughput_rps)}(<|\\u003c)", page)
