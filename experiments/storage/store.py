@@ -400,7 +400,8 @@ def read_suite_file(folder: str | Path) -> tuple[dict[str, Any], Revision | None
             raise ValueError("damaged, or changed since the suite was run; run the suite again")
         document, revision = split_revision(text, read_toml(text))
     if (record := read_record(folder)) and record.survey:
-        document["survey"] = msgspec.to_builtins(record.survey)
+        # Through TOML, so that it has lists like the rest, and equals a stored copy of itself.
+        document["survey"] = msgspec.toml.decode(msgspec.toml.encode(record.survey))
     return document, revision
 
 

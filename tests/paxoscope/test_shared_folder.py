@@ -1,14 +1,19 @@
 """Calls without a suite share a folder, but each result keeps its own runs."""
 
 import re
+import shutil
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
 import pytest
+from msgspec.structs import replace
 
 import paxoscope
+from actors.cluster.links import Link, Rate
+from experiments.storage.record import read_record, write_record
 from experiments.suite import expand, load_suite
+from experiments.suite.definition import Survey
 
 pytestmark = pytest.mark.system
 
@@ -62,6 +67,14 @@ def test_the_command_in_a_report_reruns_the_suite_of_its_result(calls: Calls) ->
     (suite_file,) = set(re.findall(r"paxoscope run (\S+\.toml)", calls.first.report().read_text()))
     runs = expand(load_suite(str(calls.first.folder / suite_file)))
     assert {run.run_id for run in runs} == set(calls.first.runs["run_id"])
+
+
+def test_the_report_of_a_cluster_with_surveyed_links_keeps_its_name(calls: Calls, tmp_path) -> None:
+    folder = shutil.copytree(calls.last.folder, tmp_path / "sweep")
+    link = Link("192.0.2.1", (0, 1, 2), True, Rate(9.8), Rate(9.8), round_trip_ms=0.1)
+    survey = Survey(can_pin=False, client_actors_max=1, links=(link,))
+    write_record(folder, replace(read_record(folder), survey=survey))
+    assert paxoscope.load(folder).report() == folder / "report.html"
 
 
 def test_the_report_of_a_whole_folder_keeps_its_name(calls: Calls) -> None:
