@@ -4,6 +4,7 @@ The command starts its own Ray, and no assertion depends on speed. So the test n
 marker `ray` nor a retry, and is part of `make test`.
 """
 
+import json
 import re
 from pathlib import Path
 
@@ -11,6 +12,7 @@ import requests
 
 from actors.notation.formatting import format_three_digits
 from dashboards.app import token_file
+from experiments.analysis.estimates.estimate import AT_LEAST
 from experiments.storage import store
 from tests.support import command
 from tests.support.pages import dashboard_server
@@ -46,7 +48,7 @@ def results_page(address: str) -> str:
             each["value"] = {"pathname": "/", "search": ""}.get(each["property"])
         response = session.post(f"{address}_dash-update-component", json=callback)
     response.raise_for_status()
-    return response.text
+    return json.dumps(response.json(), ensure_ascii=False)  # Dash escapes "<" and all marks.
 
 
 def test_a_sweep_on_ray_reaches_its_report_and_the_dashboard(tmp_path: Path) -> None:
@@ -68,5 +70,5 @@ def test_a_sweep_on_ray_reaches_its_report_and_the_dashboard(tmp_path: Path) -> 
         dashboard.kill()
     for page in ((folder / "report.html").read_text(encoding="utf-8"), served):
         for throughput_rps in runs["throughput_rps"]:
-            # The whole text of an element, as in a table cell. Dash's JSON escapes the brackets.
-            assert re.search(rf"(>|\\u003e){format_three_digits(throughput_rps)}(<|\\u003c)", page)
+            # The whole text of an element. A run that other tests have disturbed is a lower bound.
+            assert re.search(rf">({AT_LEAST}\s)?{format_three_digits(throughput_rps)}<", page)
