@@ -33,10 +33,12 @@ def print_survey(console: Terminal, asked: Suite, surveyed: Suite) -> None:
     elif asked.lacks_request_size and survey.link_mbit_s:
         console.print(f"For these links, the suite uses {_requests(surveyed)}.")
     if survey.soft_quota_cores:
-        rivals = "a link or the shared machine" if surveyed.fills_cpu else "the shared machine"
+        purpose = "the shared machine is not the bottleneck"
+        if surveyed.fills_cpu:
+            purpose = "its CPU is the bottleneck rather than a link or the shared machine"
         console.print(
-            f"Each host gets a soft quota of {survey.soft_quota_cores:g} cores, so that its CPU is "
-            f"the bottleneck rather than {rivals}. To run without a quota: --set soft_quota_cores=0"
+            f"Each host gets a soft quota of {survey.soft_quota_cores:g} cores, so that {purpose}. "
+            "To run without a quota: --set soft_quota_cores=0"
         )
 
 
