@@ -7,7 +7,7 @@ from experiments.reproduction.of_real_hosts import scorecard
 from experiments.reproduction.real_hosts.peak_table import peak_rows
 from experiments.reproduction.real_hosts.stored import built_in_measurement
 from experiments.schema.phases import PHASES
-from experiments.suite.measured_suites import LINKS, REPLICAS, UNLOADED
+from experiments.suite.measured_suites import CLIENTS, LINKS, REPLICAS, UNLOADED
 from tests.docs.pages import read, rows, section
 
 BUILT_IN = built_in_measurement()
@@ -31,6 +31,12 @@ def test_the_manual_has_its_latency_breakdown() -> None:
     stated = {label: cells[:2] for label, *cells in rows(ON_LATENCY)}
     for phase in PHASES:
         assert stated[phase.label] == [f"{ms:.2f}" for ms in AT_LIGHT_LOAD[phase.column]]
+
+
+def test_the_findings_have_the_client_counts_between_which_its_curves_cross() -> None:
+    rates = BUILT_IN.points[CLIENTS].pivot_table("throughput_rps", "clients", "protocol")
+    leads = rates["spaxos"] > rates["jpaxos"]
+    assert f"between {rates.index[~leads].max():,} and {rates.index[leads].min():,}" in ON_PEAKS
 
 
 def test_the_validation_has_its_model_errors() -> None:

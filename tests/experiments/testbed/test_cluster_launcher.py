@@ -156,6 +156,11 @@ class Laptop:
         return output, nodes
 
 
+def commands_in(heading: str) -> list[str]:
+    """Return the lines of the first block of commands in a section of the guide."""
+    return blocks(section(GUIDE, heading), "console")[0].splitlines()
+
+
 def _create_differences(hosts: SshHosts) -> None:
     """Give the head a linked .bashrc, host 1 an empty one, and host 2 none and another Python."""
     head = hosts.home("host-0")
@@ -337,8 +342,8 @@ def test_the_paper_is_reproduced_with_the_commands_of_the_guide(
     laptop: Laptop, options: str, claim: str
 ) -> None:
     """The cluster is then started again, without workers, so that a sweep has to ask for them."""
-    of_machines, of_paper, *_ = blocks(section(GUIDE, "Measure your machines"), "console")
-    (up, _), (submit, fetch, down) = of_machines.splitlines(), of_paper.splitlines()
+    submit, fetch, down = commands_in("Reproduce the paper on three machines")
+    (up,) = commands_in("Start the cluster")
     head = laptop.hosts.address("host-0")
     laptop.run(up)
 
@@ -376,8 +381,7 @@ def test_the_paper_is_reproduced_with_the_commands_of_the_guide(
 @pytest.mark.timeout(REPRODUCTION_S)
 @pytest.mark.parametrize("hosts", [4], indirect=True)
 def test_the_commands_of_the_guide_measure_the_machines(laptop: Laptop) -> None:
-    commands, *_ = blocks(section(GUIDE, "Measure your machines"), "console")
-    up, submit = commands.splitlines()
+    (up,), (submit,) = commands_in("Start the cluster"), commands_in("Measure your machines")
     laptop.run(up)
     output = laptop.run(submit, timeout_s=REPRODUCTION_S)
     assert {*_announced_addresses(output)} == {*map(laptop.hosts.address, laptop.hosts.names)}
