@@ -35,6 +35,7 @@ SCRIPTS = {
     "cb668d37": "further/operating_points.py",
     "70887284": "program/curves.py",
     "70887284-quota": "program/quotas.py",
+    "8d1394e7": "further/open_settings.py",
 }
 """The script that reads each folder `results-RELEASE`, and prints `results-RELEASE.json`."""
 
