@@ -20,6 +20,7 @@ from experiments.analysis.sweep_pair import SweepPair
 from experiments.analysis.warnings.fixes import Fix
 from experiments.schema.bottleneck_names import NOT_SATURATED
 from experiments.terminal import Terminal, titled_table
+from experiments.text.caveats import Footnote
 from experiments.text.headline import Headline, headline_of, pair_answer
 from experiments.text.tags import Tone
 from experiments.text.text_table import TextRow, TextTable, text_table_of
@@ -73,7 +74,7 @@ def print_result(console: Terminal, sweep: Sweep) -> None:
     remarks = (f"{c.text}: {c.remark}." for row in texts.rows for c in row.cells if c.remark)
     for remark in dict.fromkeys(remarks):
         console.print(Text(remark, "dim"), soft_wrap=True)
-    for note in texts.footnotes:
+    for note in _needed(texts.footnotes, shown, head.answer):
         first, *others = (each.text for each in note.caveats)
         paragraphs = [f"{note.mark} {first}".lstrip(), *(f"  {text}" for text in others)]
         _print_caveats(console, paragraphs, note.fix, "dim")
@@ -139,6 +140,14 @@ class _Column(NamedTuple):
     def unbroken_width(self) -> int:
         """The width if neither the heading nor a name is wrapped."""
         return max(map(cell_len, [*self.heading.splitlines(), *map(str, self.cells)]))
+
+
+def _needed(notes: Sequence[Footnote], shown: list[_Column], answer: str) -> list[Footnote]:
+    """Return the footnotes without those that only explain a mark in a dropped column."""
+    marked = answer + "".join(str(text) for each in shown for text in (each.heading, *each.cells))
+    return [
+        note for note in notes if note.mark in marked or any(each.rules for each in note.caveats)
+    ]
 
 
 def _fitted(columns: list[_Column], width: int) -> list[_Column]:

@@ -5,10 +5,11 @@ import re
 import pandas as pd
 import pytest
 
+from experiments.analysis.estimates.ratio import TIE
 from experiments.analysis.sweep import Sweep
 from experiments.text.headline import headline_of
 from tests.support.results.table_texts import printed
-from tests.support.sweeps import speedup_by_hosts, sweep_of, without_noise
+from tests.support.sweeps import at_equal_load, speedup_by_hosts, sweep_of, without_noise
 
 WAITS = dict.fromkeys(("unavailability_s", "leaderless_s", "recovery_s", "catch_up_s"), 0.7)
 
@@ -79,3 +80,12 @@ def test_an_interval_does_not_shift_its_number() -> None:
     lines = printed(runs, 140).splitlines()
     assert "77.7 (" in "".join(lines)
     assert len({x.index(p99) for x in lines for p99 in ("77.7", "88.8") if p99 in x}) == 1
+
+
+def test_a_dropped_column_takes_its_footnote_with_it() -> None:
+    """Only the column that compares host counts has a tie."""
+    peaks = sweep_of(speedup_by_hosts, replicas=[3, 5])
+    runs = at_equal_load(peaks, lambda protocol, **_: {50: 1.0 if protocol == "jpaxos" else 2.0})
+    wide, narrow = printed(runs, 120), printed(runs, 70)
+    assert any(line.startswith(TIE) for line in wide.splitlines())
+    assert TIE not in narrow
