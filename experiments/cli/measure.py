@@ -9,7 +9,7 @@ from actors.notation.formatting import counted, format_duration, listed
 from experiments.cli.verdicts import print_remark, show_reproduction
 from experiments.errors import EXIT_FAILED
 from experiments.reproduction import measure as measuring
-from experiments.reproduction.folder import Reproduction
+from experiments.reproduction.folder import Reproduction, asked_claim_ids
 from experiments.reproduction.measure import MeasurementPlan
 from experiments.reproduction.of_real_hosts import PREFIX, why_not_testable
 from experiments.reproduction.real_hosts.descriptions import describe_hosts
@@ -92,9 +92,14 @@ def _print_plan(plan: MeasurementPlan, console: Terminal) -> None:
         )
     if plan.hardware.has_test_bed and LINKS not in plan.wanted:
         console.print(f"To test the link-bound claim, add --claim {PREFIX}leader-network.\n")
-    reasons = why_not_testable(plan.hardware)
+    asked_ids = asked_claim_ids(plan.wanted)
+    reasons = {
+        PREFIX + name: reason
+        for name, reason in why_not_testable(plan.hardware).items()
+        if PREFIX + name in asked_ids
+    }
     if reasons:
-        console.print(f"These hosts cannot test {listed(PREFIX + name for name in reasons)}.")
+        console.print(f"These hosts cannot test {listed(reasons)}.")
         for reason in dict.fromkeys(reasons.values()):
             print_remark(reason, console)
         console.print()

@@ -136,8 +136,13 @@ def run_and_judge(
     return Reproduction(folder, _asked_scores(scores, wanted), has_succeeded)
 
 
+def asked_claim_ids(wanted: Sequence[str]) -> set[str]:
+    """Return the claims that a command judges if it runs the `wanted` suites."""
+    return {claim.claim_id for claim in CLAIMS if set(wanted).issuperset(claim.suites)}
+
+
 def _asked_scores(scores: Sequence[Score], wanted: Sequence[str]) -> list[Score]:
-    asked_ids = {claim.claim_id for claim in CLAIMS if set(wanted).issuperset(claim.suites)}
+    asked_ids = asked_claim_ids(wanted)
     return [score for score in scores if score["id"] in asked_ids]
 
 

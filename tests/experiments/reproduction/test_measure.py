@@ -1,16 +1,20 @@
 """The command, on made-up hardware and with a backend that needs no cluster."""
 
+import io
 import json
+import re
 from pathlib import Path
 
 import pytest
 
+from experiments.cli.measure import _print_plan
 from experiments.errors import InputError
 from experiments.reproduction import measure
 from experiments.reproduction.real_hosts.stored import hardware_of, summarise
 from experiments.runner.progress import time_estimate
 from experiments.storage.reproduction_files import read_scores
 from experiments.suite.measured_suites import CLIENTS, CRASHES, LINKS, NAMES, REPLICAS, UNLOADED
+from experiments.terminal import Terminal
 from tests.experiments.reproduction.real_hosts.made_up import cluster, laptop
 from tests.support.fake_reproduction import Stage
 
@@ -101,6 +105,20 @@ def test_a_claim_adds_its_suite_which_the_plain_command_then_resumes(
     assert planned(monkeypatch, tmp_path, hardware, claim_id).missing.keys() == {suite}
     (tmp_path / suite).mkdir()
     assert planned(monkeypatch, tmp_path, hardware).missing.keys() == {REPLICAS, CLIENTS, suite}
+
+
+def test_the_plan_calls_only_those_claims_untestable_that_the_command_will_judge(
+    monkeypatch, tmp_path
+) -> None:
+    def announced(*claim_ids: str) -> set[str]:
+        screen = io.StringIO()
+        plan = planned(monkeypatch, tmp_path, laptop(2), *claim_ids)
+        _print_plan(plan, Terminal(file=screen, width=200))
+        return set(re.findall(r"real-[a-z-]+", screen.getvalue()))
+
+    peaks = {"real-spaxos-peak", "real-jpaxos-peak", "real-jpaxos-saturates"}
+    assert announced() == {*peaks, "real-leader-network"}
+    assert announced("real-latency") == {"real-latency"}
 
 
 def test_a_quick_measurement_on_two_cores_is_planned_for_five_minutes_and_begins_with_a_pair(
