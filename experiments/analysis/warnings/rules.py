@@ -383,8 +383,7 @@ _ABOUT_THE_MEASUREMENT = {
         finds=are_disturbed,
         message="Other programs used {background_cpu_share:.0%} of the CPU during {runs}, which "
         "may have lowered throughput",
-        manual_fix="Close them and repeat the command, which measures only the disturbed runs. A "
-        "folder of an earlier release needs a new --out.",
+        manual_fix="Close them and repeat the command, which measures only the disturbed runs.",
         concerns=("throughput", "latency"),
     ),
 }
