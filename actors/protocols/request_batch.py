@@ -239,16 +239,17 @@ class RequestBatch:
             )
         numbers = np.frombuffer(buffer, U32, 2 * count, HEADER_BYTES)
         clients, sequences = numbers[:count], numbers[count:]
+        ids_end = HEADER_BYTES + REQUEST_HEADER_BYTES * count
         if not has_sizes:
-            flat = np.frombuffer(buffer, U8, count * size, fixed_bytes - count * size)
+            flat = np.frombuffer(buffer, U8, count * size, ids_end)
             return cls(clients, sequences, ByteStringArray(count, size, None, flat))
-        sizes = np.frombuffer(buffer, U32, count, HEADER_BYTES + REQUEST_HEADER_BYTES * count)
+        sizes = np.frombuffer(buffer, U32, count, ids_end)
         payload_bytes = int(sizes.sum(dtype=np.uint64))
         if len(buffer) != fixed_bytes + payload_bytes:
             raise RemoteProtocolError(
                 f"payloads of {payload_bytes} bytes do not fit a batch of {len(buffer)} bytes"
             )
-        flat = np.frombuffer(buffer, np.uint8, payload_bytes, fixed_bytes)
+        flat = np.frombuffer(buffer, U8, payload_bytes, fixed_bytes)
         return cls(clients, sequences, ByteStringArray(count, VARIABLE_SIZE, sizes, flat))
 
     @staticmethod

@@ -183,7 +183,7 @@ class Paxos(Consensus):
         """Phase 2a: accept the leader's value."""
         if not self._follow(sender, message.view):
             return
-        if message.undecided > self._log.first_undecided:
+        if message.undecided > self._log.first_undecided:  # Saves most proposals a call.
             self.learn_decided_below(message.view, message.undecided)
         if self.is_too_far_ahead(message.instance, message.value):
             self._postpone(message)  # Catch-up is in progress.
@@ -228,7 +228,7 @@ class Paxos(Consensus):
         """Count the vote."""
         if message.view < self.view:
             return  # A newer leader has learned of the values that these votes could decide.
-        if message.view > self.view:
+        if message.view > self.view:  # Saves most votes a call.
             self._advance_view(message.view)
         if self.is_leader:
             self._peers[sender].record_vote(message.instance, now + self._peers.suspect_s)
