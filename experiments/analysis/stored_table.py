@@ -32,6 +32,7 @@ class StoredTable:
 
     def analysed(self, analysis: Analysis, runs: pd.DataFrame) -> pd.DataFrame:
         """Return an analysis of one or more runs. Raise ResultsError."""
+        runs = runs.drop_duplicates("run_id")
         ids = runs["run_id"].tolist()
         new = runs[[(analysis, run_id) not in self._results for run_id in ids]]
         if len(new):
@@ -39,7 +40,7 @@ class StoredTable:
             positions = table.groupby("run_id").indices
             for run_id in new["run_id"]:
                 self._results[analysis, run_id] = table.take(list(positions.get(run_id, ())))
-        parts = [self._results[analysis, run_id] for run_id in dict.fromkeys(ids)]
+        parts = [self._results[analysis, run_id] for run_id in ids]
         # An empty table has no column types, and would turn the others' numbers into objects.
         return pd.concat([part for part in parts if len(part)] or parts, ignore_index=True)
 

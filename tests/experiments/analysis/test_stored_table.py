@@ -19,6 +19,12 @@ def test_each_run_is_read_once_and_only_when_it_is_needed() -> None:
     assert read_ids == ["a", "b", "c"]
 
 
+def test_a_run_that_a_figure_shows_twice_has_its_rows_once() -> None:
+    """A protocol's reference rate can also be its highest steady rate."""
+    table = StoredTable(lambda runs: runs.assign(samples=100))
+    assert table.rows(pd.DataFrame({"run_id": ["a", "b", "a"]}))["samples"].sum() == 200
+
+
 def test_views_share_what_is_derived_once_but_keep_their_own_operating_points() -> None:
     sweep, calls = Sweep(at_equal_load(sweep_of(), with_price)), []
     chosen = OperatingPoint(rate_rps=100), OperatingPoint(rate_rps=250), OperatingPoint()
