@@ -284,13 +284,11 @@ def _save_rows(folder: Path, suite: Suite, runs: Sequence[RunSpec], first: Run) 
 
 def _read_tables(folder: Path, suite: Suite, runs: Sequence[RunSpec], tables: RunResult) -> None:
     provenance = environment.describe()
-    with (
-        ResultsWriter(folder, suite) as writer,
-        print_fsyncs(len(runs)),
-        print_duration(RECORDED, len(runs)),
-    ):
-        for run in runs:
-            writer.save_run(row_of(suite, run, tables, provenance), tables.tables)
+    with ResultsWriter(folder, suite) as writer:
+        writer.ask(runs)  # As a sweep does. Otherwise each run would also rewrite the record.
+        with print_fsyncs(len(runs)), print_duration(RECORDED, len(runs)):
+            for run in runs:
+                writer.save_run(row_of(suite, run, tables, provenance), tables.tables)
     with print_duration("all counters of a run, read", len(runs)):
         store.counters(folder, [run.run_id for run in runs])
 
