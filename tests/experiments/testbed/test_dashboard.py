@@ -122,7 +122,8 @@ def test_a_sweep_on_the_cluster_shows_its_first_run_early_and_survives_a_restart
 
 def _start_sweep(page: Page, address: str) -> None:
     """Choose the cluster in the form, and start four runs with a light load."""
-    page.goto(f"{address}start?arrival_rate_rps=50,+100&warmup_s=1&duration_s=15&name=mine")
+    settings = "arrival_rate_rps=50,+100&warmup_s=1&duration_s=15&repeats=1"
+    page.goto(f"{address}start?{settings}&name=mine")
     page.locator(".form-field", has_text="Run on").locator("input").first.click()
     cluster = page.get_by_role("option", name="Cluster: 4 nodes")
     expect(cluster).to_be_visible()
