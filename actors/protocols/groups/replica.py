@@ -49,10 +49,10 @@ class GroupedReplica:
     ) -> None:
         self._groups = {group.number: group for group in groups}
         self._journal = SharedJournal(records)
-        self.replicas: Mapping[int, ReplicaNode] = {
-            group.number: create(group, self._journal.records_of(group.number)) for group in groups
-        }
+        self.replicas: dict[int, ReplicaNode] = {}
         """By the number of their group."""
+        for group in groups:  # A comprehension would hide `group` from the report of an exception.
+            self.replicas[group.number] = create(group, self._journal.records_of(group.number))
         self.executor = GroupExecutors(self.replicas, self._wake)
         self._undrained: dict[int, None] = {}  # An ordered set of the groups that had an event.
         self._await_heartbeat: set[int] = set()
@@ -89,7 +89,8 @@ class GroupedReplica:
                 self._wake(group).on_timer(name, now)
         else:
             number, _, own_name = name.partition(" ")
-            self._wake(int(number)).on_timer(own_name, now)
+            group = int(number)
+            self._wake(group).on_timer(own_name, now)
 
     def on_disconnect(self, peer: NodeId, now: float) -> None:
         """Report a broken connection to all groups of `peer`."""
