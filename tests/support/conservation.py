@@ -60,6 +60,6 @@ def _means(figure: go.Figure, title: str, run: Run) -> list[float]:
     """Return the hosts' sorted means over the measurement window, in a panel of "Over time"."""
     (axis,) = (each for each in figure.select_yaxes() if each.title.text.startswith(title))
     lines = figure.select_traces({"yaxis": axis.plotly_name.replace("axis", "")})
-    start_s, length_s = measured_window(run)
+    _, length_s = measured_window(run)  # The time axis is 0 at its start.
     by_time = (pd.Series(each.y, each.x) for each in lines if "limit" not in each.name)
-    return sorted(line.loc[start_s : start_s + length_s].mean() for line in by_time)
+    return sorted(line.loc[0:length_s].mean() for line in by_time)
