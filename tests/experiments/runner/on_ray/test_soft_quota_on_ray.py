@@ -157,7 +157,7 @@ def test_a_long_step_of_the_leaders_coordinator_causes_no_election(tmp_path: Pat
     """The step takes 3 s of the quota, which is three timeouts."""
     (tmp_path / "long_step.py").write_text(LONG_STEP)
     light = {"clients": 30, "arrival_rate_rps": 10, "suspect_timeout_ms": 1000, "duration_s": 8}
-    suite = Suite(name="s", base=BUSY | light | {"protocol": "long_step"})
+    suite = Suite(name="s", repeats=1, base=BUSY | light | {"protocol": "long_step"})
     (tmp_path / "s.toml").write_text(suite.to_toml())
     ended = Command("run", "s.toml", "--no-report", "--out=out", folder=tmp_path).ended()
     assert ended.code == 0, ended
