@@ -1,9 +1,8 @@
 """The commands on the pages work for a user, who has neither the checkout nor its tests.
 
 Blocks of `sh` run, after the blocks that name a file have been written to it. A block of `text`
-after one of them, in the same section, quotes its output. Blocks of `console` need a cluster, root,
-a server that stays or minutes on Ray, or belong to a tutorial that has its own test. Their commands
-are only parsed.
+after one of them quotes its output. Blocks of `console` need a cluster, root, a server that stays
+or minutes on Ray, or belong to a tutorial that has its own test. Their commands are only parsed.
 """
 
 import os
@@ -46,15 +45,10 @@ def pages_to_run() -> Iterator[Any]:
 def test_the_commands_of_a_page_print_the_numbers_that_it_quotes(
     page: Path, tmp_path: Path
 ) -> None:
-    for section in re.split(r"^##+ ", page.read_text(), flags=re.MULTILINE):
-        assert_quotes_are_printed(section, tmp_path)
-
-
-def assert_quotes_are_printed(section: str, folder: Path) -> None:
     printed = None
-    for fence in follow(section, folder):
+    for fence in follow(page.read_text(), tmp_path):
         if fence.language != "text":
-            printed = output_of(fence.text, folder) if fence.language == "sh" else None
+            printed = output_of(fence.text, tmp_path) if fence.language == "sh" else None
         elif printed is not None:
             remaining = iter(NUMBER.findall(printed))  # A quote may leave out rows and columns.
             assert all(each in remaining for each in NUMBER.findall(fence.text)), printed
