@@ -66,6 +66,7 @@ class Site:
         self.page.set_default_timeout(120_000)  # Long enough for a busy machine.
         log_in(self.page, f"http://127.0.0.1:{self._server.port}/", SITE_TOKEN)
         self.errors: list[str] = []
+        self._had_outage = False
         self.page.on("console", self._on_console)
         self.page.on("pageerror", self._on_error)
 
@@ -84,6 +85,7 @@ class Site:
     def unreachable(self) -> Iterator[None]:
         """Refuse all connections, as when a tunnel to the server drops."""
         address = self._socket.getsockname()
+        self._had_outage = True
         self._stop()
         self._socket.close()
         yield
@@ -92,7 +94,9 @@ class Site:
         self.errors.clear()  # The browser reports each request that failed.
 
     def _on_console(self, message: object) -> None:
-        if getattr(message, "type", "") == "error":
+        # The report of a refused request may arrive after the outage has ended.
+        is_late = self._had_outage and "ERR_CONNECTION_REFUSED" in str(message)
+        if getattr(message, "type", "") == "error" and not is_late:
             self.errors.append(str(message))
 
     def _on_error(self, error: object) -> None:
