@@ -378,7 +378,7 @@ def has_map(points: pd.DataFrame) -> bool:
     applies_to=has_regions,
 )
 def latency_by_region(regions: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
-    """Plot the latency by region. `regions` is the result of `latency_tables.latency_by_region`."""
+    """Plot the latency by region. `regions` comes from `analysis.regions.latency_by_region`."""
     regions = regions.assign(group=group_names(regions["region"].map(place_name)))
     layout = place_settings(regions.set_index("run"), view, x="", directions=["rows"])
     x_axis = theme.categories(layout.points["group"])

@@ -50,9 +50,9 @@ def latency_by_region(
 ) -> pd.DataFrame:
     """Return the latency percentiles of the clients in each region, in ms.
 
-    Columns: region, protocol, replicas, other settings that vary, whether it `has_host`, the
-    `medians` of `PERCENTILES` over repeats, and `run`, the row name of the first repeat. `runs` are
-    valid runs.
+    Columns: region, the settings, whether it `has_host`, the `medians` of `PERCENTILES` over
+    repeats, and `run`, the row name of the first repeat. Settings that differ only by Paxoscope's
+    choice are left out. `runs` are valid runs.
     """
     unnamed = [key for key in (*POINT, FOLDER) if key in runs and key not in variants.SETTINGS]
     is_searched = "tuned" in runs and runs["tuned"].any()
@@ -86,5 +86,8 @@ def latency_by_region(
     keys = ["region", *settings, "has_host"]
     table = pd.DataFrame(rows, columns=[*keys, "precision", *caveats, *PERCENTILES])
     table = medians(table, keys, PERCENTILES)
-    first_run = runs.assign(run=runs.index).groupby(settings)["run"].first()
-    return table.join(first_run, on=settings)
+    # As in any table of points, the name of a setting may depend on the others.
+    context = [key for key in unnamed if key not in table and runs[key].nunique() == 1]
+    context += runs.columns.intersection(["run_length"]).tolist()
+    first_runs = runs[[*settings, *context]].assign(run=runs.index).drop_duplicates(settings)
+    return table.join(first_runs.set_index(settings), on=settings)

@@ -205,7 +205,8 @@ class Sweep:
         if regions is None or regions[REGION].nunique() < 2:
             return self.points
         points = with_variants(self.points)
-        keys = [key for key in KEYS if key in regions]
+        shared = [key for key in KEYS if key in regions]
+        keys = varying(pd.concat([points[shared], regions[shared]]), shared)
         own = [column for column in regions if str(column).startswith(tuple(PERCENTILES))]
         own += [REGION, "lower_bound_percentile"]
         whole = points.drop(columns=own, errors="ignore")

@@ -5,6 +5,7 @@ from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from dashboards.figures.distribution import latency_distribution
+from dashboards.figures.drawing.layout import place_settings
 from dashboards.figures.latency import (
     delays,
     knee,
@@ -318,6 +319,29 @@ def test_regions_have_a_panel_for_each_value_of_another_setting() -> None:
     regions = latency_of_regions(runs, tables["timeline"], tables["latency"])
     panels = latency_by_region(regions).layout.meta["panels"]
     assert [panel["title"] for panel in panels] == ["ordering window 1", "ordering window 2"]
+
+
+@pytest.mark.parametrize(
+    ("shared", "first", "second"),
+    [
+        ({}, {"duration_s": 4.0}, {"duration_s": 3.0}),
+        ({}, {"duration_s": 5.0, "run_length": "until_steady"}, {"duration_s": 3.0}),
+        ({"crash_model": "full"}, {"disk": "none"}, {"disk": "ssd"}),
+        ({"service": "kv"}, {"request_bytes": 10}, {"request_bytes": 100}),
+    ],
+)
+def test_regions_name_a_setting_as_other_figures_do(shared, first, second) -> None:
+    """These names depend on settings that do not vary."""
+    runs, tables = results_in_regions()
+    runs = runs.assign(**shared, run_length="fixed")
+    is_first = runs["repeat"] == 0
+    runs = pd.concat([runs[is_first].assign(**first), runs[~is_first].assign(**second)])
+    regions = latency_of_regions(runs, tables["timeline"], tables["latency"])
+    titles = [panel["title"] for panel in latency_by_region(regions).layout.meta["panels"]]
+    usual = place_settings(aggregate_repeats(runs), x="", directions=["rows"])
+    assert len(titles) == 2
+    assert titles == [", ".join(panel.labels) for panel in usual.panels]
+    assert latency_map(regions).data
 
 
 def test_delays_name_the_only_fault_of_a_sweep() -> None:

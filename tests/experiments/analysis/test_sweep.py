@@ -6,6 +6,7 @@ from typing import Any
 import pandas as pd
 import pytest
 
+from experiments.analysis.regions import latency_by_region
 from experiments.analysis.sweep import Sweep
 from experiments.errors import InputError
 from experiments.storage import read_runs
@@ -85,3 +86,10 @@ def test_a_single_point_is_not_compared_with_runs_that_were_measured_differently
     last = sweep_of(protocol=["jpaxos"])
     runs = pd.concat([last.assign(run_id="earlier", **earlier), last], ignore_index=True)
     assert list(after(tmp_path, runs).runs["run_id"]) == list(last["run_id"])
+
+
+def test_a_point_without_latencies_by_region_does_not_get_those_of_another() -> None:
+    runs, tables = results_in_regions()
+    sweep = Sweep(runs.assign(replicas=3 + 2 * (runs["repeat"] % 2)))
+    sweep.regions = latency_by_region(sweep.runs.query("protocol == 'jpaxos'"), **tables)
+    assert sweep.points_by_region["protocol"].tolist() == ["jpaxos"] * 4
