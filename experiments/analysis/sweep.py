@@ -153,11 +153,16 @@ class Sweep:
 
         Of the trials of `paxoscope tune`, only the best within its bound count.
         """
+        points = self._measured_points
+        return points if self.p99_ms_max == math.inf else _best_trials(points, self.p99_ms_max)
+
+    @cached_property
+    def _measured_points(self) -> pd.DataFrame:
+        """The `points` before the best trials are chosen. A point has the same row name in both."""
         points = self.all_points
         if self.runs is not self.all_runs:
             points = matching(points, self.runs)
-        points = with_plain_texts(_with_warnings(points, self.runs, self.warnings))
-        return points if self.p99_ms_max == math.inf else _best_trials(points, self.p99_ms_max)
+        return with_plain_texts(_with_warnings(points, self.runs, self.warnings))
 
     @cached_property
     def all_points(self) -> pd.DataFrame:
@@ -205,12 +210,14 @@ class Sweep:
         if regions is None or regions[REGION].nunique() < 2:
             return self.points
         points = with_variants(self.points)
+        # A best trial is relabelled, but `regions` has the settings with which it was measured.
+        measured = with_variants(self._measured_points).loc[points.index]
         shared = [key for key in KEYS if key in regions]
-        keys = varying(pd.concat([points[shared], regions[shared]]), shared)
+        keys = varying(pd.concat([measured[shared], regions[shared]]), shared)
         own = [column for column in regions if str(column).startswith(tuple(PERCENTILES))]
         own += [REGION, "lower_bound_percentile"]
-        whole = points.drop(columns=own, errors="ignore")
-        split = whole.join(regions.set_index(keys)[own], on=keys, how="inner")
+        latencies = measured[keys].join(regions.set_index(keys)[own], on=keys, how="inner")[own]
+        split = points.drop(columns=own, errors="ignore").join(latencies, how="inner")
         # The ends of a run's intervals describe all regions together.
         ends = dict.fromkeys(chain(*INTERVAL_COLUMNS.values()), np.full(len(split), math.nan))
         split = with_columns(split, ends)

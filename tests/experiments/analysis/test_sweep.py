@@ -9,6 +9,7 @@ import pytest
 from experiments.analysis.regions import latency_by_region
 from experiments.analysis.sweep import Sweep
 from experiments.errors import InputError
+from experiments.schema.measures import P99
 from experiments.storage import read_runs
 from experiments.suite import Suite
 from tests.support.results.folders import write_results
@@ -93,3 +94,16 @@ def test_a_point_without_latencies_by_region_does_not_get_those_of_another() -> 
     sweep = Sweep(runs.assign(replicas=3 + 2 * (runs["repeat"] % 2)))
     sweep.regions = latency_by_region(sweep.runs.query("protocol == 'jpaxos'"), **tables)
     assert sweep.points_by_region["protocol"].tolist() == ["jpaxos"] * 4
+
+
+@pytest.mark.parametrize(("tuned", "peak_role"), [("", ""), ("clients", "trial")])
+def test_the_best_trials_of_a_tuning_have_their_latencies_by_region(tuned, peak_role) -> None:
+    runs, tables = results_in_regions()
+    sweep = Sweep(runs.assign(tuned=tuned, peak_role=peak_role))
+    sweep.p99_ms_max = 1e6
+    sweep.regions = latency_by_region(sweep.runs, **tables)
+    columns = ["protocol", "region", P99]
+    split = sweep.points_by_region.sort_values(columns)
+    assert len(split) == 4
+    assert split[columns].values.tolist() == sorted(sweep.regions[columns].values.tolist())
+    assert set(split["peak_role"]) == {"best"}
