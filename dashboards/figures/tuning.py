@@ -20,7 +20,7 @@ from dashboards.figures.drawing.hover import hover_text
 from dashboards.figures.drawing.layout import AUTOMATIC, Layout, Panel, View, place_settings
 from dashboards.figures.drawing.traces import CELLS_AXIS, heat_map, measured_line
 from dashboards.figures.style import theme
-from experiments.analysis import LOADS, swept_settings, tuning_candidates, usual_load, within_bound
+from experiments.analysis import LOADS, best_first, swept_settings, tuning_candidates, usual_load
 from experiments.schema import (
     MEASURES,
     THROUGHPUT,
@@ -138,10 +138,9 @@ def _search_traces(panel: Panel, tuned: Sequence[str], p99_ms_max: float) -> lis
         hovers = [_trial_hover_text(curve.name, point, tuned) for point in curve.records]
         markers = measured_line(curve, _LATENCY, THROUGHPUT, hovers)
         traces.append(markers | {"mode": "markers", "error_y": None})
-        accepted = within_bound(ordered, p99_ms_max)
-        if has_bound and len(accepted):
+        for best in _best_of(curve, p99_ms_max) if has_bound else ():
             # The first trace is drawn lowest, so the disc covers no marker.
-            traces.insert(0, _mark_best(curve, accepted).to_plotly_json())
+            traces.insert(0, _mark_best(curve, best).to_plotly_json())
     if has_bound and panel.curves:
         ends = [p99_ms_max] * 2, [0, panel.points[THROUGHPUT].max()]
         bound = guide(*ends, f"target: {p99_ms_max:g} ms", line={"dash": "dash"})
@@ -161,7 +160,7 @@ def _search_notes(layout: Layout, tuned: Sequence[str], p99_ms_max: float) -> It
         return
     yield f"Markers differ in: {', '.join(map(setting_noun, tuned))}."
     for curve in layout.panels[0].curves if len(layout.panels) == 1 else ():
-        for best in points_in(within_bound(curve.rows, p99_ms_max).nlargest(1, THROUGHPUT)):
+        for best in _best_of(curve, p99_ms_max):
             phrases = (setting_phrase(key, cell(best, key)) for key in tuned)
             yield f"Best for {plain_text(curve.name)}: {', '.join(phrases)}."
 
@@ -180,10 +179,14 @@ def _pareto_frontier(curve: Curve, by_latency: pd.DataFrame) -> go.Scatter:
     return frontier.update(legendgroup=name, showlegend=False, meta=_FRONTIER)
 
 
-def _mark_best(curve: Curve, points: pd.DataFrame) -> go.Scatter:
-    """Return a pale disc at the point with the highest throughput."""
-    best = points.nlargest(1, THROUGHPUT).iloc[0]
-    disc = halo(best[_LATENCY], best[THROUGHPUT], theme.colour(curve.protocol))
+def _best_of(curve: Curve, p99_ms_max: float) -> list[Point]:
+    """Return the curve's best point within the bound, or an empty list."""
+    return points_in(best_first(curve.rows, p99_ms_max).head(1))
+
+
+def _mark_best(curve: Curve, best: Point) -> go.Scatter:
+    """Return a pale disc at a point."""
+    disc = halo(cell(best, _LATENCY), best[THROUGHPUT], theme.colour(curve.protocol))
     return disc.update(legendgroup=curve.name, showlegend=False)
 
 

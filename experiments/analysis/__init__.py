@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from experiments.on_demand import exports_of
 
 if TYPE_CHECKING:
+    from experiments.analysis.best_trials import best_first, tuning_candidates
     from experiments.analysis.comparison_table.dimensions import (
         Dimension,
         find_dimensions,
@@ -64,7 +65,7 @@ if TYPE_CHECKING:
     from experiments.analysis.reference_rate import is_at_reference_rate, reference_order
     from experiments.analysis.regions import place_in_regions, region_names
     from experiments.analysis.stored_table import StoredTable
-    from experiments.analysis.sweep import Sweep, read_regions, tuning_candidates, within_bound
+    from experiments.analysis.sweep import Sweep, read_regions
     from experiments.analysis.sweep_pair import SweepPair
     from experiments.analysis.variation import (
         KEYS,

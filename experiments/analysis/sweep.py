@@ -12,28 +12,27 @@ from typing import Any, cast
 import numpy as np
 import pandas as pd
 
+from experiments.analysis.best_trials import best_trials
 from experiments.analysis.comparison_table.point_roles import IS_NEAREST, with_nearest
 from experiments.analysis.comparison_table.question import Question
 from experiments.analysis.comparison_table.table import REGION, ComparisonTable
-from experiments.analysis.curves.curve import is_sustained
 from experiments.analysis.curves.operating_point import OperatingPoint, with_choice
 from experiments.analysis.estimates.cell import WARNINGS
-from experiments.analysis.estimates.estimate import THROUGHPUT_COLUMNS, is_at_most
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.last_suite import accepted_p99_ms, last_suite
 from experiments.analysis.regions import latency_by_region
 from experiments.analysis.stored_table import StoredTable
-from experiments.analysis.variation import KEYS, PROTOCOL, matching, rows_of
+from experiments.analysis.variation import PROTOCOL, matching, rows_of
 from experiments.analysis.warnings.result_checks import at_percentile, check_results
 from experiments.analysis.warnings.rules import RULES
 from experiments.errors import InputError
 from experiments.metrics.p99_interval import INTERVAL_COLUMNS
 from experiments.metrics.window_latency import PERCENTILES
 from experiments.schema import suite_order
-from experiments.schema.measures import MEASURES, P99, THROUGHPUT
-from experiments.schema.peak_roles import BEST, RATE, as_asked, at_rates, clients_first, has_rates
-from experiments.schema.points import CHOSEN, POINT, varying, varying_settings
-from experiments.schema.rows import IN_LAST_SUITE, points_in
+from experiments.schema.measures import MEASURES
+from experiments.schema.peak_roles import RATE, as_asked, has_rates
+from experiments.schema.points import CHOSEN, FOLDER, POINT, varying
+from experiments.schema.rows import IN_LAST_SUITE
 from experiments.schema.validity import is_valid
 from experiments.schema.variants import with_variants
 from experiments.schema.wide_tables import with_columns, with_plain_texts
@@ -154,7 +153,7 @@ class Sweep:
         Of the trials of `paxoscope tune`, only the best within its bound count.
         """
         points = self._measured_points
-        return points if self.p99_ms_max == math.inf else _best_trials(points, self.p99_ms_max)
+        return points if self.p99_ms_max == math.inf else best_trials(points, self.p99_ms_max)
 
     @cached_property
     def _measured_points(self) -> pd.DataFrame:
@@ -212,7 +211,7 @@ class Sweep:
         points = with_variants(self.points)
         # A best trial is relabelled, but `regions` has the settings with which it was measured.
         measured = with_variants(self._measured_points).loc[points.index]
-        shared = [key for key in KEYS if key in regions]
+        shared = [key for key in (*POINT, FOLDER) if key in regions]
         keys = varying(pd.concat([measured[shared], regions[shared]]), shared)
         own = [column for column in regions if str(column).startswith(tuple(PERCENTILES))]
         own += [REGION, "lower_bound_percentile"]
@@ -277,41 +276,11 @@ def read_regions(folder: Path, runs: pd.DataFrame) -> pd.DataFrame:
     return latency_by_region(valid, timeline, latency)
 
 
-def within_bound(points: pd.DataFrame, p99_ms_max: float) -> pd.DataFrame:
-    """Return the points whose p99 latency is known to be at most `p99_ms_max`."""
-    if p99_ms_max == math.inf or points.empty:
-        return points
-    return points[[is_at_most(point, P99, p99_ms_max) for point in points_in(points)]]
-
-
-def tuning_candidates(points: pd.DataFrame) -> pd.DataFrame:
-    """Return the points among which `tune` chooses. None of them is interpolated.
-
-    With `load = "auto"`, those are the sustained rates, each with its rate as its throughput.
-    """
-    if not suite_order.named_by_suite(points).load:
-        return points
-    open_loops = at_rates(points)
-    sustained = open_loops.loc[list(map(is_sustained, points_in(open_loops)))]
-    return sustained.assign(**dict.fromkeys(THROUGHPUT_COLUMNS, sustained["arrival_rate_rps"]))
-
-
 def _measured_like(last: pd.DataFrame, runs: pd.DataFrame) -> pd.DataFrame:
     """Return the runs that match the `last` ones in length, and in being part of a search."""
     asked = as_asked(runs).assign(tuned=runs["tuned"] != "")
     method = "tuned", "warmup_s", "duration_s"
     return runs.loc[matching(asked, asked.loc[last.index], method).index]
-
-
-def _best_trials(points: pd.DataFrame, p99_ms_max: float) -> pd.DataFrame:
-    """Return the best point of each case and protocol, marked as chosen by a search."""
-    asked = ["suite", "case", PROTOCOL]
-    points = tuning_candidates(points)
-    by_search = (varying_settings(trials, POINT) for _, trials in points.groupby(asked))
-    by_peak_search = map(str.split, points["tuned"].unique())
-    tuned = sorted(dict.fromkeys(chain(*by_search, *by_peak_search)), key=clients_first)
-    allowed = within_bound(points, p99_ms_max).sort_values(THROUGHPUT)
-    return allowed.drop_duplicates(asked, keep="last").assign(tuned=" ".join(tuned), peak_role=BEST)
 
 
 def _with_warnings(points: pd.DataFrame, runs: pd.DataFrame, found: pd.DataFrame) -> pd.DataFrame:

@@ -126,9 +126,8 @@ def _describe_trial(trial: TuningTrial) -> str:
 def _best_settings_table(searches: Sequence[TuningSearch], p99_ms: float) -> Table:
     title = f"Highest throughput found with a p99 of at most {p99_ms:g} ms"
     measure_columns = numbers(*(MEASURES[key].brief for key in _SHOWN_MEASURES))
-    table = titled_table(
-        title, "protocol", *measure_columns, Column("settings", overflow="fold"), "tried"
-    )
+    columns = *measure_columns, Column("settings", overflow="fold")
+    table = titled_table(title, "protocol", *columns, "tried", min_width=len(title))
     for search in searches:
         trial_count = len(search.trials)
         combination_count = len(list(search.suite.points()))

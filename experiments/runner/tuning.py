@@ -27,6 +27,7 @@ from msgspec.structs import replace
 
 from actors.runtime.cores import available_cores
 from actors.systems.registry import find_protocol
+from experiments.analysis.best_trials import TIE_BREAKERS, trial_rank
 from experiments.analysis.curves.curve import Curve
 from experiments.analysis.estimates.estimate import is_at_most
 from experiments.analysis.estimates.points import summarise
@@ -63,6 +64,12 @@ class TuningTrial(NamedTuple):
     latency_ms_p99: float
     point: Point
     """The medians of all its measures, and the columns that show if one is only a lower bound."""
+    config: RunConfig
+
+    @property
+    def rank(self) -> tuple[Value, ...]:
+        """Its `trial_rank`."""
+        return trial_rank(self.point, attrgetter(*TIE_BREAKERS)(self.config))
 
     def is_within(self, p99_ms: float) -> bool:
         """Return whether the p99 latency is known to be at most `p99_ms`."""
@@ -85,11 +92,9 @@ class TuningSearch(NamedTuple):
 
     @property
     def best(self) -> TuningTrial | None:
-        """The trial with the highest throughput among those within the latency limit."""
+        """The trial with the lowest `rank` among those within the latency limit."""
         allowed = [trial for trial in self.trials if trial.is_within(self.suite.p99_ms_max)]
-        return max(
-            allowed, key=lambda trial: (trial.throughput_rps, -trial.latency_ms_p99), default=None
-        )
+        return min(allowed, key=attrgetter("rank"), default=None)
 
 
 def searches_of(suite: Suite, trials: int) -> list[TuningSearch]:
@@ -147,7 +152,8 @@ class TuningPlan(StagedPlan):
                 measure = self._at_highest_rates if suite.load else self._at_given_loads
                 points = yield from measure(suite, choices)
                 for settings, point in zip(choices, points, strict=True):
-                    trial = TuningTrial(settings, point[THROUGHPUT], point[_LATENCY], point)
+                    config = _point_with(suite, settings)
+                    trial = TuningTrial(settings, point[THROUGHPUT], point[_LATENCY], point, config)
                     sampler.learn(trial)
                     search.trials.append(trial)
                     self._on_trial(search)

@@ -18,6 +18,7 @@ from experiments.analysis.estimates.points import summarise
 from experiments.analysis.regressions import compare
 from experiments.analysis.sweep import Sweep
 from experiments.runner.tuning import TuningTrial
+from experiments.suite.run_config import RunConfig
 from experiments.text.text_table import text_table_of
 from paxoscope._results import Results
 from tests.properties.drawn import Draw, brief, stored
@@ -79,7 +80,7 @@ def test_all_outputs_agree(draw: Draw, tmp_path: Path) -> None:
         assert len({*texts.values()}) == 1, texts
         (point,) = summarise([results.runs.to_dict("records")])
         is_known = texts["first screen"][0].isdigit()
-        assert TuningTrial({}, 1.0, point[P99], point).is_within(1e6) == is_known
+        assert TuningTrial({}, 1.0, point[P99], point, RunConfig()).is_within(1e6) == is_known
 
 
 @pytest.mark.long

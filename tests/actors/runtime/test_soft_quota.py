@@ -163,7 +163,13 @@ def test_another_thread_pays_for_all_of_its_own_time(tmp_path: Path) -> None:
     cpu_s = threading.local()
     cpu_s.value = 5.0
     quota = SoftQuota(
-        CORES, tmp_path, 0, speed=lambda: 1.0, cpu_s=lambda: cpu_s.value, sleep=lambda _: None
+        CORES,
+        tmp_path,
+        0,
+        speed=lambda: 1.0,
+        cpu_s=lambda: cpu_s.value,
+        service_cpu_s=lambda: 0.0,  # After another test, the real clock may count the writer too.
+        sleep=lambda _: None,
     )
 
     def write() -> None:

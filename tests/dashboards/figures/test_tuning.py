@@ -1,3 +1,4 @@
+import re
 from itertools import product
 
 import numpy as np
@@ -55,6 +56,16 @@ def test_the_line_connects_the_pareto_optimal_settings() -> None:
     disc, *_, accepted = with_data(best_settings(points, p99_ms_max=4.5))
     assert (disc.x, disc.y) == ((3,), (30,))
     assert {*accepted.x} == {4.5}
+
+
+@pytest.mark.parametrize("windows", [(1, 2, 10), (10, 2, 1)])
+def test_the_disc_and_the_note_break_a_tie_alike(windows: tuple[int, ...]) -> None:
+    tables = [runs_of(("jpaxos",), clients=(100,)).assign(window=each) for each in windows]
+    points = aggregate_repeats(pd.concat(tables, ignore_index=True)).assign(throughput_rps=10.0)
+    points["latency_ms_p99"] = np.where(points["window"] == 1, 3.0, 2.0)
+    figure = best_settings(points, p99_ms_max=4.5)
+    assert with_data(figure)[0].x == (2,)
+    assert {*re.findall(r"Best for JPaxos: \D*(\d+)", figure.to_json())} == {"2"}
 
 
 def test_more_than_12_combinations_count_as_many_settings() -> None:

@@ -1,5 +1,6 @@
 """If a folder has runs from several versions of a suite, only the last version counts."""
 
+import math
 from pathlib import Path
 from typing import Any
 
@@ -107,3 +108,32 @@ def test_the_best_trials_of_a_tuning_have_their_latencies_by_region(tuned, peak_
     assert len(split) == 4
     assert split[columns].values.tolist() == sorted(sweep.regions[columns].values.tolist())
     assert set(split["peak_role"]) == {"best"}
+
+
+@pytest.mark.parametrize(("key", "values"), [("window", (2, 10)), ("suite", ("first", "second"))])
+@pytest.mark.parametrize("p99_ms_max", [math.inf, 1e6])
+def test_each_point_has_only_its_own_latencies_by_region(key, values, p99_ms_max) -> None:
+    runs, tables = results_in_regions()
+    is_second = runs["repeat"] == 0
+    runs = runs.assign(**{key: [values[each] for each in is_second]})
+    runs["throughput_rps"] *= 1 + is_second
+    is_slower = tables["latency"]["run_id"].isin(runs["run_id"][is_second])
+    tables["latency"]["bucket"] += 20 * is_slower
+    sweep = Sweep(runs)
+    sweep.p99_ms_max = p99_ms_max
+    sweep.regions = expected = latency_by_region(sweep.runs, **tables)
+    if key == "window" and p99_ms_max < math.inf:
+        expected = expected.query("window == 10")
+    columns = ["protocol", key, "region", P99]
+    found = sweep.points_by_region[columns].values.tolist()
+    assert sorted(found) == sorted(expected[columns].values.tolist())
+
+
+@pytest.mark.parametrize("windows", [(1, 2, 10), (10, 2, 1), (2, 10, 1)])
+def test_a_tie_of_trials_goes_to_the_lower_latency_and_then_to_the_lower_setting(windows) -> None:
+    def results(window: int, **_: Any) -> dict[str, Any]:
+        return {"throughput_rps": 100.0, "latency_ms_p99": 6.0 if window == 1 else 5.0}
+
+    sweep = Sweep(sweep_of(results, window=windows))
+    sweep.p99_ms_max = 10
+    assert sweep.points["window"].tolist() == [2, 2]

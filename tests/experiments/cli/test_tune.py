@@ -9,6 +9,7 @@ from msgspec.structs import replace
 from typer.testing import CliRunner, Result
 
 import paxoscope
+from experiments.analysis.sweep import Sweep
 from experiments.cli.app import app
 from experiments.metrics.run_result import RunResult
 from experiments.runner import tuning as search
@@ -87,6 +88,18 @@ def test_the_best_settings_of_each_protocol_are_found_with_few_runs(tuning: Tuni
     assert found.count(" window = 5") == found.count(" dissemination_window = 5") == 1
     assert len(store.read_runs(tuning.out)) <= 48 < len(expand(load_suite(str(tuning.suite))))
     assert (tuning.out / "report.html").is_file()
+
+
+@pytest.mark.usefixtures("no_report")
+@pytest.mark.parametrize("windows", ["[2, 5, 10]", "[10, 5, 2]"])
+def test_the_terminal_and_the_results_name_the_same_of_equally_good_trials(
+    tuning: Tuning, monkeypatch: pytest.MonkeyPatch, windows: str
+) -> None:
+    monkeypatch.setattr(f"{__name__}._behave", measured)
+    settings = "protocol=jpaxos", "clients=10", f"window={windows}"
+    result = tuning.run("--p99-ms=1000", *(f"--set={each}" for each in settings))
+    assert "window = 2" in result.output.partition("Highest throughput")[2]
+    assert Sweep(store.read_runs(tuning.out), tuning.out).points["window"].tolist() == [2]
 
 
 @pytest.mark.usefixtures("no_report")

@@ -8,11 +8,12 @@ import pytest
 from dashboards.app.figure_table import figure_to_table
 from dashboards.export.tables import latex_with_notes, result_table, to_markdown
 from dashboards.figures import headline
+from experiments.analysis.best_trials import tuning_candidates
 from experiments.analysis.comparison_table.frame import as_frame
 from experiments.analysis.comparison_table.point_roles import nearest_runs
 from experiments.analysis.curves.operating_point import OperatingPoint
 from experiments.analysis.regressions import Comparison
-from experiments.analysis.sweep import Sweep, tuning_candidates
+from experiments.analysis.sweep import Sweep
 from experiments.analysis.sweep_pair import Side, SweepPair
 from experiments.errors import InputError
 from experiments.text.headline import headline_of
