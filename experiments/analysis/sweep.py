@@ -48,7 +48,8 @@ class Sweep:
 
     A `folder` may also hold runs of earlier versions of its suite. These count only if the last
     suite is a single point that was measured the same way, or a single protocol: it is compared
-    with earlier protocols that had its settings. Without a folder, all runs count.
+    with earlier protocols that had its settings. After `paxoscope tune`, they never count. Without
+    a folder, all runs count.
 
     Its runs never change, so each table is computed once. Callers must not modify the tables.
     """
@@ -119,7 +120,7 @@ class Sweep:
     def runs(self) -> pd.DataFrame:
         """The runs that count, including invalid ones."""
         runs = self.all_runs
-        if self.folder is None or runs.empty or self.p99_ms_max < math.inf:
+        if self.folder is None or runs.empty:
             return runs
         if suite_order.baseline_name(runs):  # Each of the two sweeps has chosen its runs already.
             return runs
@@ -127,6 +128,8 @@ class Sweep:
         valid = last[is_valid(last)]
         if valid.empty:
             return runs
+        if self.p99_ms_max < math.inf:  # An earlier trial would compete with those that were asked.
+            return last if len(last) < len(runs) else runs
         if len(valid.drop_duplicates(varying(valid, POINT))) == 1:
             last = _measured_like(last, runs)
         elif last[PROTOCOL].nunique() == 1:

@@ -103,6 +103,19 @@ def test_the_terminal_and_the_results_name_the_same_of_equally_good_trials(
 
 
 @pytest.mark.usefixtures("no_report")
+@pytest.mark.parametrize("trials", [1, 2])
+def test_a_trial_of_an_earlier_tuning_in_the_folder_is_not_the_best(
+    tuning: Tuning, trials: int
+) -> None:
+    options = "--p99-ms=10", f"--trials={trials}", "--set=protocol=jpaxos", "--set=window=[4, 5]"
+    for clients in (80, 10):
+        assert tuning.run(*options, f"--set=clients={clients}").exit_code == 0
+    sweep = Sweep(store.read_runs(tuning.out), tuning.out)
+    assert sweep.points["clients"].tolist() == [10]
+    assert (len(sweep.runs), len(sweep.all_runs)) == (trials, 2 * trials)
+
+
+@pytest.mark.usefixtures("no_report")
 def test_trials_are_runs_of_the_suite_and_not_repeated(tuning: Tuning) -> None:
     tuning.run("--p99-ms", "10", "--trials", "4")
     stored = store.read_runs(tuning.out).set_index("protocol")["run_id"]
