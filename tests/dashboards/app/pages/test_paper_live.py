@@ -17,6 +17,14 @@ from tests.support.results.folders import write_suite
 from tests.support.results.measurement import peak_runs, write_measurement
 from tests.support.small_measurement import start_small_measurement
 
+# One script finds and measures both elements, because a redraw may replace them between two calls.
+TITLE_AND_NOTE = """() => {
+  const title = document.querySelector(".main-figures h2");
+  const notes = [...document.querySelectorAll(".main-figures .annotation")];
+  const note = notes.find((each) => each.textContent.includes("saturate"));
+  return title && note && [title.getBoundingClientRect().bottom, note.getBoundingClientRect().top];
+}"""
+
 
 @pytest.fixture(autouse=True)
 def _short_periods(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -44,9 +52,8 @@ def test_each_run_appears_without_a_reload_and_no_note_lies_on_a_title(
         page = site.open("/paper")
         expect(page.locator(POINTS)).to_have_count(4)
         assert advised_measurements(page) == 0
-        title = page.locator(".main-figures h2").bounding_box()
-        notes = page.locator(".main-figures .annotation", has_text="saturate").bounding_box()
-        assert title["y"] + title["height"] <= notes["y"]
+        title_bottom, note_top = page.wait_for_function(TITLE_AND_NOTE).json_value()
+        assert title_bottom <= note_top
 
         write_suite(folder, REPLICAS, runs)
         expect(page.locator(".answer")).to_contain_text("7 hosts")
