@@ -19,10 +19,13 @@ from tests.support.small_measurement import start_small_measurement
 
 # One script finds and measures both elements, because a redraw may replace them between two calls.
 TITLE_AND_NOTE = """() => {
-  const title = document.querySelector(".main-figures h2");
-  const notes = [...document.querySelectorAll(".main-figures .annotation")];
-  const note = notes.find((each) => each.textContent.includes("saturate"));
-  return title && note && [title.getBoundingClientRect().bottom, note.getBoundingClientRect().top];
+  const titles = [...document.querySelectorAll(".main-figures h2")];
+  const notes = [...document.querySelectorAll(".main-figures .annotation")]
+    .filter((note) => note.textContent.includes("saturate"));
+  return titles.length && notes.length && [
+    titles.map((title) => title.getBoundingClientRect().bottom),
+    notes.map((note) => note.getBoundingClientRect().top),
+  ];
 }"""
 
 
@@ -52,7 +55,7 @@ def test_each_run_appears_without_a_reload_and_no_note_lies_on_a_title(
         page = site.open("/paper")
         expect(page.locator(POINTS)).to_have_count(4)
         assert advised_measurements(page) == 0
-        title_bottom, note_top = page.wait_for_function(TITLE_AND_NOTE).json_value()
+        (title_bottom,), (note_top,) = page.wait_for_function(TITLE_AND_NOTE).json_value()
         assert title_bottom <= note_top
 
         write_suite(folder, REPLICAS, runs)
