@@ -116,6 +116,19 @@ def test_a_trial_of_an_earlier_tuning_in_the_folder_is_not_the_best(
 
 
 @pytest.mark.usefixtures("no_report")
+def test_protocols_that_were_tuned_in_turn_are_compared_without_new_runs(tuning: Tuning) -> None:
+    options = "--p99-ms=10", "--trials=2"
+    for protocol in ("jpaxos", "spaxos"):
+        assert tuning.run(*options, f"--set=protocol={protocol}").exit_code == 0
+    tuning.backends.clear()
+    assert tuning.run(*options, "--set=protocol=[jpaxos,spaxos]").exit_code == 0
+    assert not any(backend.ran for backend in tuning.backends)
+    sweep = Sweep(store.read_runs(tuning.out), tuning.out)
+    assert sorted(sweep.points["protocol"]) == ["jpaxos", "spaxos"]
+    assert len(sweep.runs) == len(sweep.all_runs) == 4
+
+
+@pytest.mark.usefixtures("no_report")
 def test_trials_are_runs_of_the_suite_and_not_repeated(tuning: Tuning) -> None:
     tuning.run("--p99-ms", "10", "--trials", "4")
     stored = store.read_runs(tuning.out).set_index("protocol")["run_id"]

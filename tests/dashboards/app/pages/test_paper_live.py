@@ -56,7 +56,7 @@ def test_each_run_appears_without_a_reload_and_no_note_lies_on_a_title(
         expect(page.locator(POINTS)).to_have_count(4)
         assert advised_measurements(page) == 0
         (title_bottom,), (note_top,) = page.wait_for_function(TITLE_AND_NOTE).json_value()
-        assert title_bottom <= note_top
+        assert 0 < title_bottom <= note_top
 
         write_suite(folder, REPLICAS, runs)
         expect(page.locator(".answer")).to_contain_text("7 hosts")
