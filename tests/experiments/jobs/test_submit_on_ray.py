@@ -235,14 +235,24 @@ def _eventually(holds: Callable[[], bool]) -> None:
         time.sleep(0.1)
 
 
+def _delete_job(head: Head, job_id: str) -> None:
+    """Delete a job once Ray's monitor has seen it end. Earlier, the monitor would recreate it."""
+    events = head.folder / "ray/session_latest/logs/events/event_JOBS.log"
+    deadline_s = time.monotonic() + TIMEOUT_S
+    while f"Completed a ray job {job_id}" not in events.read_text():
+        assert time.monotonic() < deadline_s, events.read_text()
+        time.sleep(0.1)
+    requests.delete(f"{head.address}/api/jobs/{job_id}", timeout=TIMEOUT_S).raise_for_status()
+
+
 def test_results_are_fetched_from_a_head_that_has_forgotten_their_job(lab: Lab) -> None:
     """Like a restart, this removes the job and moves its link into an earlier log directory."""
     lab.suite.write_text(f'{SUITE}backend = "simulation"\nnetwork_delay_ms = 1\n')
     job_id = _job_id(lab.submit_here().stdout)
     assert RayJobClient(lab.head.address).wait(job_id).status == JobStatus.SUCCEEDED
-    requests.delete(f"{lab.head.address}/api/jobs/{job_id}", timeout=TIMEOUT_S).raise_for_status()
+    _delete_job(lab.head, job_id)
     sessions = lab.head.folder / "ray"
-    (sessions / "session_earlier/logs").mkdir(parents=True)
+    (sessions / "session_earlier/logs").mkdir(parents=True, exist_ok=True)
     (sessions / "session_latest/logs" / job_id).rename(sessions / "session_earlier/logs" / job_id)
 
     fetched = CliRunner().invoke(app, ["fetch", job_id, *lab._where()])
