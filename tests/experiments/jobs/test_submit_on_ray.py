@@ -236,7 +236,7 @@ def _eventually(holds: Callable[[], bool]) -> None:
 
 
 def _delete_job(head: Head, job_id: str) -> None:
-    """Delete a job once Ray's monitor has seen it end. Earlier, the monitor would recreate it."""
+    """Delete a job once Ray's monitor has seen it end. Until then, it could recreate the job."""
     events = head.folder / "ray/session_latest/logs/events/event_JOBS.log"
     deadline_s = time.monotonic() + TIMEOUT_S
     while f"Completed a ray job {job_id}" not in events.read_text():
