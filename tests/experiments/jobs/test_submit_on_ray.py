@@ -23,6 +23,7 @@ from experiments.suite import expand, load_suite
 from tests.support import ray_head
 from tests.support.command import Command
 from tests.support.on_ray import TIMEOUT_S
+from tests.support.polling import wait_until
 from tests.support.ray_head import BIN, Head
 from tests.support.suites import begin_with
 
@@ -238,10 +239,7 @@ def _eventually(holds: Callable[[], bool]) -> None:
 def _delete_job(head: Head, job_id: str) -> None:
     """Delete a job once Ray's monitor has seen it end. Until then, it could recreate the job."""
     events = head.folder / "ray/session_latest/logs/events/event_JOBS.log"
-    deadline_s = time.monotonic() + TIMEOUT_S
-    while f"Completed a ray job {job_id}" not in events.read_text():
-        assert time.monotonic() < deadline_s, events.read_text()
-        time.sleep(0.1)
+    wait_until(lambda: f"Completed a ray job {job_id}" in events.read_text())
     requests.delete(f"{head.address}/api/jobs/{job_id}", timeout=TIMEOUT_S).raise_for_status()
 
 
