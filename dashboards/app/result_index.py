@@ -10,7 +10,6 @@ import posixpath
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import cached_property, lru_cache
-from hashlib import blake2b
 from pathlib import Path, PurePosixPath
 from threading import Lock
 from typing import TYPE_CHECKING, Any, cast
@@ -20,7 +19,7 @@ from flask import g, has_app_context, has_request_context
 
 from dashboards.app.background import BackgroundCommand
 from dashboards.app.sweep_watcher import SweepWatcher
-from experiments.analysis import Sweep, SweepPair, aggregate_repeats, rows_of
+from experiments.analysis import Sweep, SweepPair, aggregate_repeats
 from experiments.analysis.last_suite import last_suite
 from experiments.analysis.setting_origins import SettingOrigins
 from experiments.analysis.sweep_pair import Side
@@ -34,21 +33,21 @@ from experiments.analysis.warnings.result_checks import (
 from experiments.analysis.warnings.rules import MIXED_FRAMES
 from experiments.jobs.cluster_state import ClusterState
 from experiments.jobs.job_file import FolderJobs, read_jobs
-from experiments.schema import POINT, suite_order
+from experiments.schema import suite_order
 from experiments.storage import (
     RUNS_FILE,
-    UNFINISHED_FILE,
     ResultsError,
-    linked_settings,
     progress_file,
     read_notes,
     read_runs,
 )
 from experiments.storage.atomic_files import link_out
+from experiments.storage.point_ids import point_ids
 from experiments.storage.progress_file import JOB_FILE, PROGRESS_FILE, Progress
 from experiments.storage.record import RECORD_FILE, Code
 from experiments.storage.reproduction_files import SCORECARD
 from experiments.storage.store import REPRODUCTION_MARK, is_finished, stored_record, sweeps_in
+from experiments.storage.unfinished_marks import is_marked_unfinished
 from experiments.suite import FIGURES
 
 if TYPE_CHECKING:  # It imports Ray, which only a dashboard with a cluster needs.
@@ -71,7 +70,7 @@ class _CachedFolder:
     def __init__(self, name: str, folder: Path, stamp: Hashable) -> None:
         self.stamp = stamp
         runs = read_runs(folder)
-        self.runs = runs.assign(point=_point_ids(name, runs), folder=name)
+        self.runs = runs.assign(point=point_ids(name, runs), folder=name)
         self._name = name
         self._folder = folder
         self.cached: dict[Hashable, Any] = {}
@@ -86,7 +85,7 @@ class _CachedFolder:
     @cached_property
     def points(self) -> pd.DataFrame:
         points = aggregate_repeats(self.runs).assign(folder=self._name)
-        ids = pd.Index(_point_ids(self._name, points), dtype=object)
+        ids = pd.Index(point_ids(self._name, points), dtype=object)
         # Python's strings are faster to filter than Arrow's.
         as_python_strings: Any = dict.fromkeys(points.select_dtypes("str"), object)
         return points.set_axis(ids).astype(as_python_strings).copy()
@@ -301,18 +300,16 @@ class ResultIndex:
         return list(filter(_is_valid_unicode, self._folders_with(PROGRESS_FILE)))
 
     def unfinished_commands(self) -> list[str]:
-        """Return the sweeps and reproductions with an unfinished record, or a mark of 1.2."""
+        """Return the sweeps and reproductions with an unfinished record or mark."""
         reproductions = self.stamps(REPRODUCTION_MARK)
-        folders = [name for name in self.stamps(UNFINISHED_FILE) if self._lacks_record(name)]
+        folders = [
+            name for name, _, files in self._tree() if is_marked_unfinished(self.root, name, files)
+        ]
         for name, stamp in self.stamps(RECORD_FILE).items():
             if _has_unfinished_record(self.root / name, stamp):
                 parent = posixpath.dirname(name) or "."
                 folders.append(parent if parent in reproductions else name)
         return folders
-
-    def _lacks_record(self, name: str) -> bool:
-        sweeps = sweeps_in(self.root / name) or [self.root / name]
-        return not all(map(stored_record, sweeps))
 
     def is_finished(self, name: str) -> bool:
         """Return False if a readable folder lacks runs, even if it has neither record nor mark."""
@@ -468,15 +465,3 @@ def _concat(tables: Iterable[pd.DataFrame]) -> pd.DataFrame:
     if len(parts) == 1:
         return parts[0]
     return suite_order.concatenated(parts)
-
-
-def _point_ids(folder: str, table: pd.DataFrame) -> list[str]:
-    """Return the id of the point of each row in a table of runs or points.
-
-    The id is a hash of the folder's name and the point's settings. Links contain it, so it must not
-    depend on the machine or the release.
-    """
-    keys = [*POINT, "run_length", "planned", "fitted"]
-    points = (dict(zip(keys, row, strict=True)) for row in rows_of(table, keys))
-    identities = (repr((folder, *linked_settings(point))) for point in points)
-    return [blake2b(identity.encode(), digest_size=8).hexdigest() for identity in identities]

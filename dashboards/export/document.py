@@ -86,11 +86,11 @@ def write(folder: Path, out: Path, width_cm: float, remedy: str = "choose anothe
         MARKDOWN_FILE: _markdown_document(sweep, caption_by_name),
         REFERENCES_FILE: bibtex(cited(sweep.runs)),
     }
-    output = Output(PAPER, out, remedy, _is_of_earlier_release)
+    output = Output(PAPER, out, remedy, _looks_generated)
     output.write(pdfs | {name: text.encode() for name, text in texts.items()})
 
 
-def _is_of_earlier_release(path: Path) -> bool:
+def _looks_generated(path: Path) -> bool:
     """Return whether a file is beside generated LaTeX, which must cite from a bibliography."""
     latex = _read_latex(path.parent)
     if path.name == REFERENCES_FILE:

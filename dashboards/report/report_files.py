@@ -14,7 +14,7 @@ def write(folder: Path, report: str, name: str = REPORT_FILE, suite: str = "") -
     files = {name: report.encode()}
     if suite:
         files[path.with_suffix(".toml").name] = suite.encode()
-    Output("report", folder, is_of_earlier_release=lambda _: _is_report(path)).write(files)
+    Output("report", folder, looks_generated=lambda _: _is_report(path)).write(files)
     return path
 
 

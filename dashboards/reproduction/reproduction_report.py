@@ -289,16 +289,8 @@ def _warnings(runs: pd.DataFrame) -> pd.DataFrame:
 
 
 def _outdated_note(scores: Sequence[Score]) -> str:
-    """Return a remark if some verdicts are from a release that did not search for peaks, or "".
-
-    Those releases' scores have no `evidence`.
-    """
-    if all("evidence" in score for score in scores):
-        return ""
-    return (
-        "Some verdicts come from an earlier release, whose fixed client counts understate "
-        "S-Paxos's peak throughput. Rerun the reproduction to search for the peaks."
-    )
+    """Return why some verdicts need a rerun, or ""."""
+    return " ".join(dict.fromkeys(score["outdated"] for score in scores if "outdated" in score))
 
 
 # --- Figures ------------------------------------------------------------------------------------

@@ -14,6 +14,7 @@ from experiments.metrics.window_latency import PERCENTILES
 from experiments.schema import variants
 from experiments.schema.points import FOLDER, POINT, varying_settings
 from experiments.schema.rows import cell, runs_in
+from experiments.schema.run_annotations import IMPLIED_OPTIONS
 
 
 class Placement(NamedTuple):
@@ -61,7 +62,8 @@ def latency_by_region(
     settings = list(dict.fromkeys(settings))
     # With these columns, `medians` marks latencies that have no steady value or are only bounds.
     caveats = ["overloaded", "lower_bound_percentile"]
-    caveats += [key for key in RANDOMNESS if key in runs and key not in settings]  # For the noise.
+    of_noise = (*RANDOMNESS, IMPLIED_OPTIONS)
+    caveats += [key for key in of_noise if key in runs and key not in settings]
     rows = []
     for run in runs_in(runs[runs["regions"] != ""]):
         regions = parse(run["regions"])

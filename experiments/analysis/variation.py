@@ -27,7 +27,6 @@ from experiments.schema.points import (
     without_plans,
 )
 from experiments.schema.wide_tables import values_of
-from experiments.storage import former_leaders
 from experiments.storage.store import CONFIGURATION_COLUMNS
 from experiments.suite import SHOWN_CHOICES
 from experiments.suite.derived import DERIVED
@@ -157,7 +156,7 @@ def only_follows(table: pd.DataFrame, key: str) -> bool:
 
 
 def executes_on_all_cores(table: pd.DataFrame) -> bool:
-    """Return whether all rows have a thread for each core, as older results do. A tag says that."""
+    """Return whether all rows have a thread for each core. A tag says that."""
     threads = table["execution_threads"]
     return "modelled_cores" in table and bool((threads == table["modelled_cores"]).all())
 
@@ -188,10 +187,11 @@ def named_by_variants(table: pd.DataFrame) -> Sequence[str]:
     if is_one_case_per_variant:
         implied.append("case")
 
-    # `group_leaders` says how the leaders of groups are placed. Older results predate that setting,
-    # and get a value that `former_leaders` derives from their groups and faults.
+    # `group_leaders` matters only with several groups and a fault. If it differs only between the
+    # rows where it matters and the others, its label would repeat the labels of these two settings.
     rows = rows_of(table, ["groups", "faults", "group_leaders"])
-    if all(leaders == former_leaders(groups, faults) for groups, faults, leaders in rows):
+    pairs = {(groups != 1 and bool(faults), leaders) for groups, faults, leaders in rows}
+    if len(pairs) == len({matters for matters, _ in pairs}):
         implied.append("group_leaders")
     return implied
 

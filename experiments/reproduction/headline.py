@@ -54,7 +54,7 @@ def read_headline(folder: Path, scores: Sequence[Score]) -> Headline:
     score = main_score(scores)
     if score is None:
         return Headline(_preliminary_finding(speedups_so_far(folder)), premises=[SECOND_HAND])
-    if "evidence" not in score:  # Release 0.3.0 did not search for the peaks.
+    if "outdated" in score:
         return Headline(premises=[SECOND_HAND])
     return headline_of(read_main_result(folder, score))
 

@@ -19,8 +19,9 @@ from experiments.runner.search.peak_search import with_points
 from experiments.schema.peak_roles import AT, TRIAL
 from experiments.schema.questions import reset_settings
 from experiments.schema.rows import IN_LAST_SUITE, Run, runs_in
+from experiments.schema.run_annotations import IMPLIED_OPTIONS, annotation_of
 from experiments.schema.suite_order import baseline_name, in_order
-from experiments.storage import read_notes, revision_of, store
+from experiments.storage import read_notes, store
 from experiments.storage.joined_runs import BASELINE_PREFIX
 from experiments.suite import RunConfig, Suite, config_of, describe_point, run_of
 from experiments.terminal import Terminal
@@ -76,7 +77,7 @@ def _remarks(folder: Path | None, runs: pd.DataFrame) -> Iterator[Text]:
 def _point_of(row: Run) -> RunConfig:
     """Return the settings that a run shares with its repeats."""
     config = reset_settings(config_of(row), ["dilation", "run_length", *row["planned"].split()])
-    options = revision_of(row["revision"]).options_today(config.protocol, config.protocol_options)
+    options = annotation_of(row, IMPLIED_OPTIONS) or config.protocol_options
     return replace(config, seed=row["seed"] - row["repeat"], protocol_options=options)
 
 

@@ -20,8 +20,8 @@ from experiments.metrics.run_metrics import run_metrics
 from experiments.metrics.run_result import RunResult
 from experiments.model.capacity import capacity
 from experiments.schema.rows import Run, as_run
+from experiments.schema.tables import REVISION
 from experiments.schema.validity import OK
-from experiments.storage import REVISION
 from experiments.storage.store import (
     CONFIGURATION_COLUMNS,
     FIRST_COLUMNS,

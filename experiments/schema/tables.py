@@ -5,6 +5,9 @@ from collections.abc import Mapping
 from actors.runtime.package_versions import MEASURED_PACKAGES
 from experiments.schema.phases import PHASE_COLUMNS
 
+REVISION = 8
+"""The column `revision` of new runs. It no longer changes: a folder's record has its defaults."""
+
 HISTORY_FILE = "history.edn"
 LOG_FILE = "host-{}.log"
 

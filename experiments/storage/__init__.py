@@ -8,13 +8,6 @@ if TYPE_CHECKING:
     from experiments.storage.atomic_files import make_folder, replace_file, replace_files
     from experiments.storage.bundle import PAPER
     from experiments.storage.generated_files import Output
-    from experiments.storage.importer.records import UNFINISHED_FILE
-    from experiments.storage.importer.revisions import (
-        REVISION,
-        former_leaders,
-        linked_settings,
-        revision_of,
-    )
     from experiments.storage.joined_runs import measurements_of
     from experiments.storage.notes import read_notes
     from experiments.storage.presentations import (

@@ -52,8 +52,8 @@ class Output(NamedTuple):
     folder: Path
     remedy: str = ""
     """What a user can do besides moving the files that are in the way, such as "use --out"."""
-    is_of_earlier_release: Callable[[Path], bool] = lambda _: False
-    """Returns whether a release without a ledger may have written an existing file."""
+    looks_generated: Callable[[Path], bool] = lambda _: False
+    """Returns whether Paxoscope may have written an existing file, in a folder without a ledger."""
 
     def check(self, names: Collection[str]) -> None:
         """Raise InputError if `write` would refuse these files. Call this before slow work."""
@@ -90,7 +90,7 @@ class Output(NamedTuple):
                 refused.append(name)
             elif digest(content) in ledger.get(name, ()):
                 continue
-            elif not ledger and self.is_of_earlier_release(self.folder / name):
+            elif not ledger and self.looks_generated(self.folder / name):
                 to_back_up[name] = content
             else:
                 refused.append(name)

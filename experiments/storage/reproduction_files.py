@@ -15,6 +15,7 @@ from actors.notation.text_files import SIDE_FILE
 from experiments.storage import store
 from experiments.storage.atomic_files import replace_file
 from experiments.storage.claim_evidence import Evidence
+from experiments.storage.importer.scores import why_outdated
 from experiments.storage.side_files import read_json
 from experiments.storage.table_files import ResultsError
 
@@ -60,6 +61,8 @@ class Score(TypedDict):
     caveat: NotRequired[str]
     """What the verdict rests on. It is shown wherever the verdict is."""
     evidence: NotRequired[Evidence | None]
+    outdated: NotRequired[str]
+    """Why the verdict needs a rerun, if it does. `read_scores` adds it."""
 
 
 def known_options(folder: Path) -> Mapping[str, object]:
@@ -74,11 +77,15 @@ def read_scores(folder: Path) -> list[Score]:
     """Return the rows of the scorecard of a reproduction. Raises ResultsError."""
     path = folder / SCORECARD
     try:
-        return msgspec.json.decode(SIDE_FILE.read(path), type=list[Score])
+        scores = msgspec.json.decode(SIDE_FILE.read(path), type=list[Score])
     except OSError as error:
         raise ResultsError(f"{path}: cannot be read: {error.strerror}") from error
     except (ValueError, RecursionError) as error:
         raise ResultsError(f"{path}: not a scorecard: {error}") from error
+    for score in scores:
+        if reason := why_outdated(score):
+            score["outdated"] = reason
+    return scores
 
 
 def write_scores(folder: Path, scores: Sequence[Score]) -> None:

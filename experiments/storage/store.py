@@ -53,7 +53,7 @@ from experiments.schema.measures import MEASURES
 from experiments.schema.peak_roles import TRIAL
 from experiments.schema.questions import Question
 from experiments.schema.rows import IN_LAST_SUITE, Run, runs_in
-from experiments.schema.tables import TABLES
+from experiments.schema.tables import REVISION, TABLES
 from experiments.schema.validity import OK, is_valid
 from experiments.storage import journal, presentations
 from experiments.storage.acceptance import Acceptance
@@ -63,13 +63,14 @@ from experiments.storage.attempts import Attempts, as_planned, planned_id
 from experiments.storage.derived_costs import with_derived_costs
 from experiments.storage.generated_files import back_up
 from experiments.storage.importer import rows as earlier_rows
+from experiments.storage.importer.annotations import with_annotations, with_undecided_reasons
 from experiments.storage.importer.records import (
     SETTLED_FILE,
     UNFINISHED_FILE,
     imported_record,
     marked_state,
 )
-from experiments.storage.importer.revisions import REVISION, Revision, revision_of
+from experiments.storage.importer.revisions import Revision, revision_of
 from experiments.storage.importer.suites import OLD_DIGEST_PREFIX, split_revision
 from experiments.storage.journal import JOURNAL_FILE, Journal, Row
 from experiments.storage.other_hardware import invalidate_other_hardware
@@ -269,6 +270,7 @@ def all_runs(folder: str | Path) -> pd.DataFrame:
     if not table["run_id"].str.fullmatch("[A-Za-z0-9_-]+").all():  # It becomes a file's name.
         raise ResultsError(f"{path}: invalid run_id")
     table = without_rounding_errors(earlier_rows.with_former_values(table))
+    table = with_annotations(with_undecided_reasons(table))
     presentations.load(folder)  # The labels and colours of the user's protocols.
     return with_bottlenecks(_in_normal_form(with_derived_costs(table, folder)))
 

@@ -160,7 +160,7 @@ def _has_given_rates(runs: pd.DataFrame) -> bool:
 
 def _has_only_followed(key: str, runs: pd.DataFrame) -> bool:
     """Return whether a setting differs only because another does, among the runs that read it."""
-    if key in FOLLOWERS.values():  # In older results they did not follow, for any protocol.
+    if key in FOLLOWERS.values():  # Only protocols with dissemination read them.
         runs = runs.loc[[applies(key, config_of(run)) for run in runs_in(runs)]]
     return only_follows(runs, key)
 

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from dashboards.app.result_index import _point_ids
 from experiments.storage import store
+from experiments.storage.point_ids import point_ids
 
 HERE = Path(__file__).parent
 PINNED = tomllib.loads((HERE / "points.toml").read_text())
@@ -25,7 +25,7 @@ def digest(values: Iterable[object]) -> str:
 def fingerprint(folder: str) -> dict[str, str]:
     runs = store.all_runs(HERE / folder).sort_values("run_id")
     return {
-        "links": digest(_point_ids(folder, runs)),
+        "links": digest(point_ids(folder, runs)),
         "settings": digest(runs[PINNED["settings"]].to_numpy(object).tolist()),
     }
 

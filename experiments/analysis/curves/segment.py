@@ -133,5 +133,5 @@ def measure_columns(measure: str, value: float, low: float, high: float) -> dict
 
 
 def _measured(point: Point, measure: str) -> float:
-    """Return a measure of a point. The runs of older releases lack some."""
+    """Return a measure of a point, or nan if it lacks the column."""
     return float(cell(point, measure)) if measure in point else math.nan

@@ -67,7 +67,7 @@ class Cell(NamedTuple):
             for column in INTERVAL_COLUMNS[self.measure]
         )
         if math.isnan(low) and self.measure == P99:
-            # Older runs and single regions have only the half-width.
+            # Only the half-width is known, as for a single region.
             factor = 1 + point["p99_interval_share"]
             low, high = max(value / factor, point["latency_ms_p50"]), value * factor
         # Unanswered requests count towards the p99, but are in no block.

@@ -25,8 +25,8 @@ from experiments.metrics.p99_interval import BLOCKS, INTERVAL_COLUMNS
 from experiments.metrics.student_t import simultaneous_t, student_t_975
 from experiments.schema.measures import MEAN_LATENCY, THROUGHPUT
 from experiments.schema.rows import RunOrPoint, cell
+from experiments.schema.run_annotations import IMPLIED_OPTIONS, annotations_in
 from experiments.schema.variants import Variant
-from experiments.storage import revision_of
 from experiments.suite.randomness import is_random
 from experiments.suite.run_config import RunConfig, settings_with
 
@@ -67,7 +67,7 @@ _EVIDENCE = (
     *("latency_ms_p50", "latency_ms_p99", "p99_interval_share", "median_error_share"),
     *("latency_ms_p999", *INTERVAL_COLUMNS["latency_ms_p95"], *INTERVAL_COLUMNS["latency_ms_p999"]),
 )
-RANDOMNESS = (*_SETTINGS, "revision", "leader_changes")
+RANDOMNESS = (*_SETTINGS, "leader_changes")
 """The columns that a table of runs needs for `priors`."""
 
 
@@ -216,18 +216,19 @@ def _standard_error(reach: pd.Series[float]) -> pd.Series[float]:
 
 
 def were_random(runs: pd.DataFrame) -> pd.Series[bool]:
-    """Return whether each run depended on its seed, by the rules of the release that stored it."""
+    """Return whether each run depended on its seed."""
     settings = zip(*(runs[key].tolist() for key in _SETTINGS), strict=True)
     has_new_leader = (runs["leader_changes"] > 0).tolist()
-    verdicts = map(_was_random, settings, runs["revision"].tolist(), has_new_leader, strict=True)
+    implied_options = annotations_in(runs, IMPLIED_OPTIONS).tolist()
+    verdicts = map(_was_random, settings, implied_options, has_new_leader, strict=True)
     return pd.Series(list(verdicts), runs.index, dtype=bool)
 
 
 @cache
-def _was_random(values: tuple[Any, ...], revision: int, has_new_leader: bool) -> bool:
+def _was_random(values: tuple[Any, ...], implied_options: str, has_new_leader: bool) -> bool:
     settings = dict(zip(_SETTINGS, values, strict=True))
     protocol = Variant.named(settings["protocol"]).protocol
-    options = revision_of(revision).options_today(protocol, settings["protocol_options"])
+    options = implied_options or settings["protocol_options"]
     settings.update(protocol=protocol, protocol_options=options)
     config = RunConfig(**settings)
     return is_random(config, leader_changes=has_new_leader)

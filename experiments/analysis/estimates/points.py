@@ -91,7 +91,7 @@ def medians(rows: pd.DataFrame, keys: Iterable[str], columns: Iterable[str]) -> 
     """
     keys = list(keys)
     point_id = rows.groupby(varying(rows, keys), sort=False, dropna=False).ngroup()
-    numbers = rows.reindex(columns=list(columns)).astype(float)  # Older runs lack some.
+    numbers = rows.reindex(columns=list(columns)).astype(float)
     by_point = numbers.groupby(point_id)
     repeats = by_point.size()
     median = by_point.median()

@@ -1,8 +1,7 @@
 """Finds the open loops that ran far from their offered rate, and keeps them out of ratios.
 
 Such a run did not measure the load that it is labelled with. Below its rate, a queue was growing.
-Above it, a backlog from before the measurement window was draining. Only stored columns are read,
-so this also holds for the runs of earlier releases.
+Above it, a backlog from before the measurement window was draining.
 """
 
 import numpy as np

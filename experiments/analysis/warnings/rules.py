@@ -378,7 +378,7 @@ _ABOUT_THE_MEASUREMENT = {
         condition="In a run on Ray without a modelled CPU, other programs used more than "
         f"{BACKGROUND_SHARE_MAX:.0%} of a machine's CPU, or more than {IDLE_BACKGROUND_SHARE:.0%} "
         "while a host was starved. A run that used up its soft quota is exempt, unless its only "
-        "node was saturated or the run is from a release up to 1.2. Of several attempts at a run, "
+        "node was saturated or it has no `usual_probe_ms`. Of several attempts at a run, "
         "the least disturbed one counts.",
         finds=are_disturbed,
         message="Other programs used {background_cpu_share:.0%} of the CPU during {runs}, which "

@@ -15,7 +15,6 @@ from actors.host_limits.timeouts import timeout_conflict
 from actors.notation.formatting import round_significant
 from actors.protocols.clients.latency_histogram import BUCKET_WIDTH
 from actors.protocols.registry import PROTOCOLS
-from actors.protocols.verdict.history_verdict import NO_KEYS
 from experiments.analysis.estimates.noise import were_random
 from experiments.analysis.warnings.rule import Scope
 from experiments.metrics import offered_load
@@ -28,7 +27,8 @@ from experiments.schema.bottleneck_names import describe_bottleneck, describe_do
 from experiments.schema.peak_roles import AT, RATE, TRIAL, as_asked, has_rates
 from experiments.schema.points import POINT, varying
 from experiments.schema.real_hosts import on_real_hosts
-from experiments.schema.rows import Run, is_external, runs_in
+from experiments.schema.rows import Run, runs_in
+from experiments.schema.run_annotations import CHECK_GAP, annotation_of
 from experiments.schema.suite_order import named_by_suite
 from experiments.schema.tail_samples import SAMPLES_MIN
 from experiments.schema.validity import OTHER_HARDWARE, has_failed, is_undecided, is_valid
@@ -152,16 +152,7 @@ def _doubt(run: Run) -> str:
 
 def _weakness_of_verdict(run: Run) -> str:
     """Return why the linearizability check may have missed a violation, or ""."""
-    if is_undecided(run):
-        if run["undecided"]:
-            return str(run["undecided"])
-        # Older results do not store the reason.
-        return NO_KEYS if run["service"] == "null" else "no reply had a unique value to check"
-    # Results without a write downtime are from releases whose check was incomplete.
-    had_incomplete_check = is_external(run) and math.isnan(run["write_unavailability_s"])
-    if had_incomplete_check and run["kv_writes"] == "mixed" and run["unknown"] > 0:
-        return "values repeat, so a write with an unknown outcome could explain a stale read"
-    return ""
+    return run["undecided"] if is_undecided(run) else annotation_of(run, CHECK_GAP)
 
 
 def _facts_of_load(runs: pd.DataFrame) -> Columns:

@@ -17,6 +17,7 @@ from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 from actors.protocols.config import GroupLeaders
+from experiments.schema.tables import REVISION
 from experiments.suite.derived import DERIVED
 
 
@@ -51,7 +52,7 @@ class Revision(NamedTuple):
 
 
 # Each revision states how it differs from its successor.
-_R8 = Revision(8)
+_R8 = Revision(REVISION)
 _R7 = _R8._replace(number=7, prices_at_light_load=False)
 _R5 = _R7._replace(
     number=5,
@@ -65,15 +66,12 @@ _R1 = _R2._replace(number=1, lacked=(*_R2.lacked, "group_leaders"))
 _R0 = _R1._replace(number=0, has_random_elections=False)
 REVISIONS = (_R0, _R1, _R2, _R3, _R4, _R5, _R7, _R8)
 
-REVISION = REVISIONS[-1].number
-"""The last revision, which all new runs have."""
-
 BEFORE_ADDED: Mapping[str, Any] = {
     # Release 0.1.0.
     "protocol_options": "", "regions": "", "workload": "none", "kv_reads": "get",
     "kv_writes": "mixed", "kv_zipf_skew": 0.0, "kv_conflict_fraction": 0.0, "kv_trace": "",
     "kv_value_sizes": "fixed", "jitter_ms": 0.0, "loss_fraction": 0.0, "reads_from": "log",
-    # Later releases. Dashboard links depend on this order, so append new settings.
+    # Later releases. `point_ids` depends on this order, so append new settings.
     "kv_popular_keys": "adjacent", "own_files": "", "run_length": "fixed", "client_groups": 32,
     "disk": "none", "disk_sync_ms": 0.0, "disk_mb_s": 0.0, "tuned": "", "peak_role": "",
     "packet_header_bytes": 0.0, "overhead_bytes_per_message": 0.0,
@@ -86,8 +84,8 @@ BEFORE_ADDED: Mapping[str, Any] = {
 }  # fmt: skip
 """The value that each setting had before it existed. Entries never change; see `former_values`."""
 
-_NEW_SETTINGS = tuple(BEFORE_ADDED)[list(BEFORE_ADDED).index("kv_popular_keys") :]
-"""The settings that the first release lacked, so that its links to points do not contain them."""
+LATER_SETTINGS = tuple(BEFORE_ADDED)[list(BEFORE_ADDED).index("kv_popular_keys") :]
+"""The settings that the first release lacked, in the order in which `point_ids` hashes them."""
 
 FORMER_SOURCES = ("groups", "faults", "modelled_cores")
 """The settings that `former_values` reads."""
@@ -104,26 +102,15 @@ def former_values(settings: Mapping[Any, Any]) -> dict[str, Any]:
     """Return `BEFORE_ADDED` for a run. Two of the values depend on its other settings."""
     return {
         **BEFORE_ADDED,
-        "group_leaders": former_leaders(settings["groups"], settings["faults"]),
+        "group_leaders": _former_leaders(settings["groups"], settings["faults"]),
         "execution_threads": settings["modelled_cores"],
     }
 
 
-def former_leaders(groups: int, faults: str) -> GroupLeaders:
+def _former_leaders(groups: int, faults: str) -> GroupLeaders:
     """Return the value of `group_leaders` that describes a run of revision 0 or 1.
 
     All these runs behaved as "sticky". But the two values differ only if a run has several groups
     and a fault, so any other run gets today's default, "balanced", and equals a new run.
     """
     return "sticky" if groups != 1 and faults else "balanced"
-
-
-def linked_settings(point: Mapping[str, Any]) -> tuple[object, ...]:
-    """Return what identifies a point in the dashboard's links, which are the same in all releases.
-
-    A setting that the first release lacked counts only if it differs from its former value.
-    """
-    former = former_values(point)
-    of_first_release = tuple(value for key, value in point.items() if key not in _NEW_SETTINGS)
-    later = ((key, point[key]) for key in _NEW_SETTINGS)
-    return of_first_release, *((key, value) for key, value in later if value != former[key])

@@ -4,7 +4,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from experiments.errors import InputError
-from experiments.storage.importer.revisions import REVISION, Revision, former_values, revision_of
+from experiments.schema.tables import REVISION
+from experiments.storage.importer.revisions import Revision, former_values, revision_of
 from experiments.suite import derived_defaults
 from experiments.suite.defaults import defaults_with
 from experiments.suite.run_config import Value

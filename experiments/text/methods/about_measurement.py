@@ -29,8 +29,8 @@ from experiments.schema.bottleneck import RESOURCES, SATURATED_SHARE
 from experiments.schema.peak_roles import AT as AT_PEAK
 from experiments.schema.points import POINT, varying
 from experiments.schema.rows import Run, are_external, runs_in
+from experiments.schema.run_annotations import STOPPING_RULE, annotation_of
 from experiments.schema.validity import has_failed, is_on_other_hardware, is_unsafe
-from experiments.storage import revision_of
 from experiments.suite.run_config import WINDOW_ERROR_MAX
 from experiments.text.methods.clauses import for_each, protocol_names
 from experiments.text.methods.references import cite
@@ -123,9 +123,8 @@ def _repeats_by_point(runs: pd.DataFrame) -> pd.DataFrame:
 def steady_state(runs: pd.DataFrame) -> Iterator[str]:
     """Describe when the warm-up and the measurement ended, in runs without a fixed length."""
     adaptive = runs[runs["run_length"] != "fixed"]
-    # An `as_needed` run that never converged has no `window_s`. Old tables lack the column.
-    has_no_window = adaptive.reindex(columns=["window_s"])["window_s"].isna()
-    fell_back = has_no_window & (adaptive["run_length"] == "as_needed")
+    # An `as_needed` run that never converged has no `window_s`.
+    fell_back = adaptive["window_s"].isna() & (adaptive["run_length"] == "as_needed")
     for rule, count in Counter(map(_run_length_rule, runs_in(adaptive[~fell_back]))).items():
         opening = "Each run" if count == len(runs) else f"{count} of {len(runs)} runs"
         yield f"{opening} {rule}."
@@ -137,20 +136,13 @@ def steady_state(runs: pd.DataFrame) -> Iterator[str]:
 
 
 def _run_length_rule(run: Run) -> str:
-    """Return how long a run lasted, by the stopping rule of the release that stored it."""
-    criterion = "until omitting any third of the measurement changed the throughput and the"
-    if revision_of(run["revision"]).awaits_p99:
-        change_share = CHANGE_SHARE_MAX if run["backend"] == "simulation" else WINDOW_ERROR_MAX
-        return (
-            f"lasted, up to a time limit, {criterion} percentiles by at most "
-            f"{change_share:.0%}, and the 95% batch-means interval of the 99th percentile "
-            f"was within {INTERVAL_SHARE_MAX:.0%} or could not be halved in the time left"
-        )
-    if run["run_length"] == "until_steady":
-        return f"lasted, up to a time limit, {criterion} percentiles by at most 2%"
-    return (
-        "warmed up until the throughput was steady by White's marginal standard error "
-        f"rule{cite('white1997')}, and lasted {criterion} 99th percentile by at most 5%"
+    """Return how long a run lasted."""
+    change_share = CHANGE_SHARE_MAX if run["backend"] == "simulation" else WINDOW_ERROR_MAX
+    return annotation_of(run, STOPPING_RULE) or (
+        "lasted, up to a time limit, until omitting any third of the measurement changed the "
+        f"throughput and the percentiles by at most {change_share:.0%}, and the 95% batch-means "
+        f"interval of the 99th percentile was within {INTERVAL_SHARE_MAX:.0%} or could not be "
+        "halved in the time left"
     )
 
 

@@ -25,6 +25,7 @@ from actors.notation.formatting import (
 )
 from experiments.metrics.trace_mix import trace_mix
 from experiments.schema.rows import are_external, runs_in
+from experiments.schema.run_annotations import IGNORED_SETTINGS, annotations_in
 from experiments.storage import presentations
 from experiments.suite.defaults import default_settings
 from experiments.suite.run_config import config_of
@@ -95,10 +96,8 @@ def independence(runs: pd.DataFrame) -> Iterator[str]:
     has_modelled_hosts = pd.Series(
         [config_of(run).is_modelled for run in runs_in(runs)], runs.index
     )
-    # Old results lack the measure `unanswered`. They also predate the setting `client_groups`,
-    # whose column then holds a default that was not in force. These runs are not described.
-    records_client_groups = runs["unanswered"].notna()
-    needs_sentence = has_modelled_hosts & records_client_groups
+    ignores_groups = annotations_in(runs, IGNORED_SETTINGS).str.contains("client_groups")
+    needs_sentence = has_modelled_hosts & ~ignores_groups
 
     def describe(group: pd.DataFrame) -> str:
         if not needs_sentence[group.index].any():

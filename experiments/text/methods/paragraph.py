@@ -15,10 +15,10 @@ from actors.notation.formatting import counted_values, format_values, listed
 from experiments.analysis.last_suite import last_chosen, with_last_suite
 from experiments.schema.points import is_planned
 from experiments.schema.rows import are_external
+from experiments.schema.run_annotations import IMPLIED_OPTIONS, annotations_in
 from experiments.schema.validity import is_valid
 from experiments.schema.variants import has_groups
 from experiments.schema.wide_tables import with_plain_texts
-from experiments.storage import revision_of
 from experiments.storage.presentations import protocol_name
 from experiments.suite.defaults import default_settings
 from experiments.suite.run_config import WINDOWS
@@ -118,12 +118,11 @@ def _group_leaders_clause(runs: pd.DataFrame) -> str:
     return _GROUP_LEADERS[runs["group_leaders"].iloc[0]]
 
 
-def _former_elections(runs: pd.DataFrame) -> Iterator[str]:
-    """Describe the elections of Raft in runs of revision 0, which had no random timeouts."""
-    pairs = zip(runs["revision"], runs["protocol"], strict=True)
-    old_runs = runs.loc[[revision_of(number).elects_in_turn(name) for number, name in pairs]]
-    if len(old_runs):
-        names = protocol_names(old_runs)
+def _implied_elections(runs: pd.DataFrame) -> Iterator[str]:
+    """Describe the elections that a protocol had built in, since no setting names them."""
+    in_turn = runs[annotations_in(runs, IMPLIED_OPTIONS).str.contains("elections=")]
+    if len(in_turn):
+        names = protocol_names(in_turn)
         yield f"In {names}, replicas became candidates in turn rather than after random timeouts."
 
 
@@ -170,7 +169,7 @@ SUBJECTS: Sequence[Callable[[pd.DataFrame], Iterator[str]]] = (
     about_hosts.unequal_hosts,
     about_hosts.faults,
     about_hosts.timeouts,
-    _former_elections,
+    _implied_elections,
     _other_settings,
     _defaults,
     about_measurement.peaks,

@@ -6,12 +6,11 @@ import time
 from pathlib import Path
 from urllib.parse import urlencode
 
-import msgspec
 import numpy as np
 import pandas as pd
 import pytest
 
-from dashboards.app import result_index, sweep_watcher
+from dashboards.app import sweep_watcher
 from dashboards.app.pages import paper
 from dashboards.app.pages import results as results_page
 from dashboards.app.pages.run import layout
@@ -23,7 +22,6 @@ from experiments.storage import progress_file, store
 from experiments.storage.importer.rows import ADDED_COLUMNS
 from experiments.storage.progress_file import PROGRESS_FILE, STALE_AFTER_S, Progress
 from experiments.storage.table_files import ResultsError
-from experiments.suite.run_config import RunConfig
 from tests.support.page_content import texts
 from tests.support.progress import PROGRESS
 from tests.support.results.folders import write_results
@@ -410,11 +408,3 @@ def test_no_sweep_outside_the_root_is_found(tmp_path: Path) -> None:
     results = ResultIndex(tmp_path / "root")
     assert list(SweepWatcher(results).sweeps()) == ["one"]
     assert results.progress("../secret") is None
-
-
-def test_links_to_points_of_the_first_release_still_work() -> None:
-    """The id of a point stays the same when Paxoscope gets more settings."""
-    point = pd.DataFrame([{"suite": "s", **msgspec.structs.asdict(RunConfig())}])
-    assert result_index._point_ids("demo", point) == ["418ceace62cc9dce"]
-    newer = point.assign(own_files="version 1 of 2")
-    assert result_index._point_ids("demo", newer) != ["418ceace62cc9dce"]

@@ -9,7 +9,7 @@ from experiments.analysis.estimates.estimate import Estimate
 from experiments.reproduction.claims import Points
 from experiments.reproduction.headline import SECOND_HAND, Headline, headline_of, read_headline
 from experiments.reproduction.main_result import MainResult
-from experiments.storage.reproduction_files import read_scores
+from experiments.storage.reproduction_files import read_scores, write_scores
 from experiments.suite.measured_suites import REPLICAS
 from tests.experiments.reproduction.made_up_points import (
     by_replicas,
@@ -95,7 +95,8 @@ def test_failed_runs_and_missing_suites_are_told_apart_and_give_no_speedup(tmp_p
 
 
 def test_a_scorecard_without_evidence_has_no_finding(tmp_path: Path) -> None:
-    assert not read_headline(tmp_path, SCORES).finding
+    write_scores(tmp_path, SCORES)
+    assert not read_headline(tmp_path, read_scores(tmp_path)).finding
 
 
 def test_the_evaluation_of_other_papers_has_no_headline(tmp_path: Path) -> None:

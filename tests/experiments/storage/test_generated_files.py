@@ -65,7 +65,7 @@ def test_files_of_an_earlier_release_get_one_backup(
     output.write(OLD)
     (output.folder / LEDGER_FILE).unlink()
     (output.folder / BACKUP_FOLDER).write_bytes(b"taken")
-    output = output._replace(is_of_earlier_release=lambda _: True)
+    output = output._replace(looks_generated=lambda _: True)
     output.write(NEW)
     backup = output.folder / f"{BACKUP_FOLDER}-2"
     assert contents_of(backup) == OLD
@@ -86,7 +86,7 @@ def test_a_link_is_neither_replaced_nor_followed(
     (output.folder / name).symlink_to(target)
     before = contents_of(tmp_path)
     with pytest.raises(InputError, match=name):
-        output._replace(is_of_earlier_release=lambda _: True).write(NEW)
+        output._replace(looks_generated=lambda _: True).write(NEW)
     assert contents_of(tmp_path) == before
     assert (output.folder / name).is_symlink()
 

@@ -8,10 +8,11 @@ from pathlib import Path
 import pandas as pd
 import pyarrow.compute as pc
 
-from experiments.schema.tables import TABLES
-from experiments.storage import REVISION, ResultsError, revision_of
+from experiments.schema.tables import REVISION, TABLES
+from experiments.storage import ResultsError
 from experiments.storage.atomic_files import replace_files
 from experiments.storage.importer.records import imported_record
+from experiments.storage.importer.revisions import revision_of
 from experiments.storage.store import RUNS_FILE, ResultsWriter, all_runs
 from experiments.storage.table_files import arrow, encode
 from experiments.suite import Suite

@@ -13,8 +13,7 @@ from actors.protocols.clients import latency_histogram
 from experiments.metrics.bottlenecks.detection import with_bottlenecks
 from experiments.metrics.run_metrics import OPERATIONS, run_metrics
 from experiments.schema.measures import DOWNTIMES
-from experiments.schema.tables import EVENTS_COLUMNS, LATENCY_COLUMNS, TIMELINE_COLUMNS
-from experiments.storage import REVISION
+from experiments.schema.tables import EVENTS_COLUMNS, LATENCY_COLUMNS, REVISION, TIMELINE_COLUMNS
 from experiments.storage.store import RESULTS_FORMAT
 from experiments.suite.run_config import RunConfig
 
@@ -279,7 +278,7 @@ def _run(protocol: str, replicas: int, clients: int, repeat: int, noise: float) 
         **dict.fromkeys(OPERATIONS, np.nan),
         **dict.fromkeys(_IN_FLIGHT, float(clients)),
         **dict.fromkeys(("unanswered", "filling_share", "filling_requests"), 0.0),
-        **dict.fromkeys(("lower_bound_percentile", "overloaded"), np.nan),
+        **dict.fromkeys(("lower_bound_percentile", "overloaded", "window_s"), np.nan),
         "lag_ms": 0.0,
         "capacity_rps": np.nan,
         "bottleneck": "",

@@ -21,7 +21,7 @@ def row_of(run_id: str, **values: object) -> Row:
     del row["checksums"]  # The writer adds them.
     row |= dict.fromkeys(("bottleneck", "started_at", "cpu_model", "os", "commit"), "x")
     row |= dict.fromkeys(("paxoscope_version", "python_version", "ray_version"), "x")
-    row["own_digests"] = ""
+    row |= {"own_digests": "", "unanswered": 0.0}
     row |= {"limited_by": "clients", "busiest_resource": "", **dict.fromkeys(EVIDENCE, 0.0)}
     texts = {"suite": "s", "outcome": "ok", "safety": "ok", "run_id": run_id}
     version = {"results_format": RESULTS_FORMAT}

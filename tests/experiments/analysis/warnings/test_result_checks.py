@@ -22,6 +22,7 @@ from experiments.metrics.offered_load import sustained_load
 from experiments.runner.run_rows import row_of
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.storage import environment
+from experiments.storage.importer.annotations import with_annotations, with_undecided_reasons
 from experiments.suite import expand, load_suite, parse
 from tests.support.facts import numbers
 from tests.support.results.diagnosed import FAULTLESS
@@ -669,7 +670,8 @@ def test_a_verdict_on_an_external_system_says_why_it_may_miss_violations(
     settings: dict[str, object], reason: str | None
 ) -> None:
     exact = {"service": "kv", "kv_writes": "put", "linearizability_checked": 1.0, "unknown": 0}
-    found = rules(SINGLE.assign(system_version="1", **(exact | settings))).get("weak-verdict")
+    stored = SINGLE.assign(system_version="1", **(exact | settings))
+    found = rules(with_annotations(with_undecided_reasons(stored))).get("weak-verdict")
     assert reason in found if reason else found is None
 
 

@@ -6,10 +6,11 @@ from pathlib import Path
 import pandas as pd
 
 import paxoscope
-from dashboards.app.result_index import _point_ids
 from dashboards.figures.drawing.curves import split_into_curves
+from experiments.schema.tables import REVISION
 from experiments.storage import store
-from experiments.storage.importer.revisions import REVISION, revision_of
+from experiments.storage.importer.revisions import revision_of
+from experiments.storage.point_ids import point_ids
 from tests import released
 from tests.support.results.folders import write_results
 from tests.support.sweeps import sweep_of
@@ -41,6 +42,6 @@ def test_older_runs_with_groups_and_faults_had_sticky_leaders(tmp_path: Path) ->
     write_results(tmp_path, stored.drop(columns="group_leaders").assign(revision=1))
     runs = store.read_runs(tmp_path)
     assert [*runs["group_leaders"]] == ["balanced", "balanced", "balanced", "sticky"]
-    as_balanced = _point_ids("older", runs.assign(group_leaders="balanced"))
-    assert _point_ids("older", runs)[-1] not in as_balanced
+    as_balanced = point_ids("older", runs.assign(group_leaders="balanced"))
+    assert point_ids("older", runs)[-1] not in as_balanced
     assert len({curve.rank for curve in split_into_curves(runs)}) == 2, "only the faults differ"

@@ -8,6 +8,7 @@ import pytest
 
 import paxoscope
 from actors.services.workloads import WORKLOADS
+from experiments.storage.importer.annotations import with_annotations
 from experiments.suite.run_config import RunConfig, digest_own_files
 from experiments.text.methods.paragraph import cited, methods_paragraph
 from experiments.text.methods.references import LATEX, MARKDOWN, PLAIN
@@ -121,7 +122,8 @@ def test_clients_are_called_independent_only_on_modelled_hosts() -> None:
 
 def test_clients_of_older_results_are_not_called_independent() -> None:
     """They moved in lockstep, but are read with today's default of `client_groups`."""
-    assert "independent" not in text_of(runs(egress_mbit_s=10.0, unanswered=float("nan")))
+    older = with_annotations(runs(egress_mbit_s=10.0, unanswered=float("nan")))
+    assert "independent" not in text_of(older)
 
 
 @pytest.mark.long
@@ -245,7 +247,7 @@ def test_the_stopping_rule_is_an_adaptation_of_one_for_a_mean() -> None:
 @pytest.mark.long
 def test_statistical_methods_are_cited_exactly_if_they_were_used() -> None:
     def used(measured: pd.DataFrame) -> set[str]:
-        return {*cited(measured)} & {"chow1965", "white1997"}
+        return {*cited(with_annotations(measured))} & {"chow1965", "white1997"}
 
     steady = {"run_length": "as_needed", "window_start_s": 0.5, "window_s": 0.6, "revision": 3}
     assert used(runs()) == set()
