@@ -1,6 +1,6 @@
 """The two promises of docs/reference/public.md.
 
-`program` holds programs that follow the manual of 1.2, and `check.sh`, which runs them on the
+`program` holds programs that follow the manual of 2.0, and `check.sh`, which runs them on the
 stored results in this folder. `further` holds the scripts for the results that `check.sh` omits.
 """
 
@@ -36,6 +36,8 @@ SCRIPTS = {
     "70887284": "program/curves.py",
     "70887284-quota": "program/quotas.py",
     "8d1394e7": "further/open_settings.py",
+    "40e7501c": "program/attempts.py",
+    "40e7501c-quota": "program/attempts.py",
 }
 """The script that reads each folder `results-RELEASE`, and prints `results-RELEASE.json`."""
 

@@ -2,11 +2,8 @@
 
 from pathlib import Path
 
-import pytest
 from msgspec.structs import replace
 
-from experiments.runner import other_program
-from experiments.storage import record
 from experiments.storage.record import Code, Record, Unfinished, read_record, write_record
 
 
@@ -32,12 +29,3 @@ def pretend_release(folder: Path, release: str = "0.9.0") -> None:
 def pretend_edit(folder: Path) -> None:
     """Make a folder look as if the measuring code had been edited since it began."""
     pretend_release(folder, Code.installed().release)
-
-
-def pretend_upgrade(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Give the installed code a later version than any stored folder has.
-
-    Between releases, it has the last one's version, so that release's folders count as edited.
-    """
-    for module in (record, other_program):
-        monkeypatch.setattr(module, "__version__", "999.0.0")

@@ -1,5 +1,5 @@
 # Paxoscope in Ray's own image. In the checkout, with BuildKit (the default since Docker 23):
-#   docker build -t REGISTRY/paxoscope:2.0.0 -f docs/cluster/kubernetes/Dockerfile .
+#   docker build -t REGISTRY/paxoscope:3.0.0.dev0 -f docs/cluster/kubernetes/Dockerfile .
 # Ray has the version of constraints.txt.
 FROM rayproject/ray:2.61.0-py314 AS ray
 

@@ -35,7 +35,7 @@ spec:
             - {name: results, persistentVolumeClaim: {claimName: paxoscope-results}}
           containers:
             - name: ray-head
-              image: REGISTRY/paxoscope:2.0.0
+              image: REGISTRY/paxoscope:3.0.0.dev0
               imagePullPolicy: Always # A rebuilt image has the same tag.
               env: &env
                 # By default Ray lowers the priority of its workers, which are measured.
@@ -65,7 +65,7 @@ spec:
             dnsPolicy: ClusterFirstWithHostNet
             containers:
               - name: ray-worker
-                image: REGISTRY/paxoscope:2.0.0
+                image: REGISTRY/paxoscope:3.0.0.dev0
                 imagePullPolicy: Always
                 env: *env
                 resources:

@@ -19,7 +19,7 @@ from experiments.storage.record import RECORD_FILE, Code
 from experiments.suite import load_suite
 from tests import released
 from tests.support.fake_real_hosts import FakeRealHosts, fetch, served
-from tests.support.records import mark_unfinished, pretend_edit, pretend_release, pretend_upgrade
+from tests.support.records import mark_unfinished, pretend_edit, pretend_release
 
 HERE = Path(released.__file__).parent
 GRID = {"load": "", "clients": [4], "protocol": "jpaxos", "duration_s": 0.2, "warmup_s": 0.1}
@@ -131,7 +131,6 @@ def test_no_writer_adds_to_a_folder_without_a_record(hosts) -> None:
 @pytest.mark.parametrize("name", sorted(each.parent.name for each in HERE.glob("*/runs.parquet")))
 @pytest.mark.sampled(every=4)
 def test_a_released_folder_runs_nothing_and_is_left_as_it_is(name, monkeypatch, tmp_path) -> None:
-    pretend_upgrade(monkeypatch)
     hosts = FakeRealHosts(monkeypatch, shutil.copytree(HERE / name, tmp_path / "r"))
     monkeypatch.chdir(shutil.copytree(HERE / "program", tmp_path / "program"))
     results = hosts.run(str(hosts.folder / store.SUITE_FILE))
