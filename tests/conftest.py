@@ -11,6 +11,7 @@ import pytest
 from hypothesis import settings
 
 from actors.faults.tolerance import NEVER_RECOVERED
+from experiments.runner.backends import PROVIDER, Provider
 from tests import scheduling, seeds, selection, timeouts
 from tests.support import shared_browser
 from tests.support.safety import SafetyViolation, assert_no_stored_violation
@@ -166,6 +167,13 @@ def golden(request: pytest.FixtureRequest) -> Callable[[str, str], None]:
 def _own_state_folder(tmp_path_factory: pytest.TempPathFactory) -> None:
     """Keep the token of the tests' dashboards out of the developer's home folder."""
     os.environ["XDG_STATE_HOME"] = str(tmp_path_factory.mktemp("state"))
+
+
+@pytest.fixture(autouse=True)
+def _no_backend_stays_fake() -> Iterator[None]:
+    """Undo what a test has done with `use_fake_backends`."""
+    with PROVIDER.set(PROVIDER.get(Provider())):
+        yield
 
 
 @pytest.fixture(autouse=True)

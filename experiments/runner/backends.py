@@ -7,6 +7,7 @@ module also checks that the machine or the cluster can execute the live runs.
 import time
 from collections.abc import Sequence
 from contextlib import ExitStack
+from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import cast
 
@@ -34,6 +35,53 @@ from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig
 
 
+class Provider:
+    """Creates the real backends, and observes their machines. A test may supply its own."""
+
+    def check(self, runs: Sequence[RunSpec], address: str | None) -> None:
+        """Raise InputError if a run is impossible at an address."""
+        check_runs(runs, address)
+        if live := [run for run in runs if run.config.backend != "simulation"]:
+            # Ray is slow to import, and not always needed.
+            from experiments.runner.on_ray.ray_connection import check_own_ray  # noqa: PLC0415
+
+            warn_of_idle_nodes(address)
+            check_own_ray(find_cluster(address), _cpus_needed(live))
+
+    def create(self, backends: Backends, *, is_live: bool) -> Backend:
+        """Return a closed backend with the options of `backends`."""
+        if not is_live:
+            return SimulatedBackend(worker_pool(backends.address, backends.sweep), backends.at_once)
+        from experiments.runner.on_ray.ray_backend import RayBackend  # noqa: PLC0415 - As above.
+
+        return RayBackend(
+            find_cluster(backends.address),
+            backends.telemetry,
+            backends.address_line,
+            backends.floor,
+            backends.sweep,
+            usual_speed=backends.usual_speed,
+        )
+
+    def wait_for_quiet(self, address: str | None, share_max: float, wait_s_max: float) -> float:
+        """Wait until other programs use at most `share_max` of the CPU; return the seconds taken.
+
+        A cluster's machines are observed only during a run, so there the whole time passes.
+        """
+        from experiments.runner.on_ray.quiet_machine import wait_until_quiet  # noqa: PLC0415 - Ray.
+
+        began_s = time.monotonic()
+        if address and find_cluster(address):
+            time.sleep(wait_s_max)
+        else:
+            wait_until_quiet(share_max, wait_s_max)
+        return time.monotonic() - began_s
+
+
+PROVIDER: ContextVar[Provider] = ContextVar("provider")
+"""Replaces the real `Provider` for all commands of a context: `with PROVIDER.set(own): ...`."""
+
+
 @dataclass
 class Backends:
     """Opens each backend when a run first needs it, and keeps it open until `close`.
@@ -51,6 +99,7 @@ class Backends:
     sweep: str = ""
     """The name under which Ray lists the actors and tasks."""
     usual_speed: UsualSpeed = field(default_factory=UsualSpeed)
+    provider: Provider = field(default_factory=lambda: PROVIDER.get(Provider()))
 
     def __post_init__(self) -> None:
         self._backends: dict[bool, Backend] = {}
@@ -64,7 +113,7 @@ class Backends:
 
         Simulations come first, since nothing else may use the machine during a live run.
         """
-        self._check(ready)
+        self.provider.check(ready, self.address)
         simulated = [run for run in ready if run.config.backend == "simulation"]
         runs, is_live = simulated or list(ready), not simulated
         own_files = {run.config.own_files for run in runs}
@@ -74,7 +123,8 @@ class Backends:
         if is_live not in self._backends:
             if find_cluster(self.address):
                 self.close()
-            self._backends[is_live] = self._opened.enter_context(self._create(is_live))
+            created = self.provider.create(self, is_live=is_live)
+            self._backends[is_live] = self._opened.enter_context(created)
         backend = self._backends[is_live]
         if isinstance(backend, SimulatedBackend):
             self._fit_simulations(backend, [run.config for run in runs])
@@ -85,33 +135,10 @@ class Backends:
         backend, _ = self.open_next([run])
         return cast("SurveyingBackend", backend)
 
-    def wait_for_quiet(self, share_max: float, wait_s_max: float) -> float:
-        """Wait until other programs use at most `share_max` of the CPU; return the seconds taken.
-
-        A cluster's machines are observed only during a run, so there the whole time passes.
-        """
-        from experiments.runner.on_ray.quiet_machine import wait_until_quiet  # noqa: PLC0415 - Ray.
-
-        began_s = time.monotonic()
-        if self.address and find_cluster(self.address):
-            time.sleep(wait_s_max)
-        else:
-            wait_until_quiet(share_max, wait_s_max)
-        return time.monotonic() - began_s
-
     def close(self) -> None:
         """Close all backends, which ends their processes."""
         self._backends.clear()
         self._opened.close()
-
-    def _check(self, runs: Sequence[RunSpec]) -> None:
-        check_runs(runs, self.address)
-        if live := [run for run in runs if run.config.backend != "simulation"]:
-            # Ray is slow to import, and not always needed.
-            from experiments.runner.on_ray.ray_connection import check_own_ray  # noqa: PLC0415
-
-            warn_of_idle_nodes(self.address)
-            check_own_ray(find_cluster(self.address), _cpus_needed(live))
 
     def _fit_simulations(self, backend: SimulatedBackend, configs: Sequence[RunConfig]) -> None:
         """Run fewer simulations at once if their stores are large. Raise InputError."""
@@ -128,21 +155,6 @@ class Backends:
             nodes_bytes = [available_memory_bytes()]
         fitting = store_memory.runs_fitting(needed_bytes, nodes_bytes)
         backend.at_once = min(fitting, self.at_once or fitting)
-
-    def _create(self, is_live: bool) -> Backend:
-        if not is_live:
-            return SimulatedBackend(worker_pool(self.address, self.sweep), self.at_once)
-        from experiments.runner.on_ray.ray_backend import RayBackend  # noqa: PLC0415 - As above.
-
-        cluster = find_cluster(self.address)
-        return RayBackend(
-            cluster,
-            self.telemetry,
-            self.address_line,
-            self.floor,
-            self.sweep,
-            usual_speed=self.usual_speed,
-        )
 
 
 def check_runs(runs: Sequence[RunSpec], address: str | None) -> None:

@@ -159,7 +159,8 @@ class Command:
             self._floor,
             name,
         )
-        self._remeasuring = Remeasuring(self._backends.wait_for_quiet)
+        wait_for_quiet = partial(self._backends.provider.wait_for_quiet, self._address)
+        self._remeasuring = Remeasuring(wait_for_quiet)
         self._opened = ExitStack()
 
     def __enter__(self) -> Self:

@@ -22,7 +22,7 @@ def folder(request, tmp_path, monkeypatch):
         "export.document._figures",
     ):
         monkeypatch.setattr(f"dashboards.{name}", fail)
-    use_fake_backends(monkeypatch, lambda _: FakeBackend())
+    use_fake_backends(lambda _: FakeBackend())
     return paxoscope.run(protocol="raft", window=2, out=tmp_path / "sweep").folder
 
 

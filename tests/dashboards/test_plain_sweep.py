@@ -19,8 +19,8 @@ BOTH = {"protocol": ["jpaxos", "spaxos"], "repeats": 1}
 
 
 @pytest.fixture
-def laptop(monkeypatch, tmp_path):
-    hosts = FakeRealHosts(monkeypatch, tmp_path / "plain")
+def laptop(tmp_path):
+    hosts = FakeRealHosts(tmp_path / "plain")
     hosts.node = Node("machine", frozenset(range(2)), math.inf, "Z80")
     return hosts
 

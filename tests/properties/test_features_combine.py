@@ -122,7 +122,7 @@ def run(folder: Path, suite: dict, **settings) -> paxoscope.Results:
 def test_features_combine(names, tmp_path, monkeypatch) -> None:
     ended = {}
     monkeypatch.setattr(window_pilots, "BUDGET_S_MIN", 0.0)  # They would outlast these brief runs.
-    use_fake_backends(monkeypatch, lambda _: CachedSimulator(ended))
+    use_fake_backends(lambda _: CachedSimulator(ended))
     monkeypatch.setattr(images, "render", lambda *_: {})  # It needs a browser. Layouts still run.
     *_, load, axes, repeats = names
     top_level, of_load = LOADS[load]

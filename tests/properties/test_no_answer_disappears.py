@@ -79,8 +79,8 @@ def copy_without_hidden_files(hosts: FakeRealHosts, step: int) -> None:
 
 
 @pytest.mark.system
-def test_no_answer_disappears(draw: Draw, monkeypatch, tmp_path: Path) -> None:
-    hosts = FakeRealHosts(monkeypatch, tmp_path / "results")
+def test_no_answer_disappears(draw: Draw, tmp_path: Path) -> None:
+    hosts = FakeRealHosts(tmp_path / "results")
     settings = {key: draw.choice(values) for key, values in CHOICES.items()}
     hosts.behave, history = queueing, [dict(settings)]
     hosts.run(**settings)

@@ -4,11 +4,8 @@ from collections.abc import Callable, Iterable, Iterator
 from datetime import UTC, datetime
 from pathlib import Path
 
-import pytest
-
 import paxoscope
 from experiments.metrics.run_result import RunResult
-from experiments.runner.backends import Backends
 from experiments.runner.events import Ended, RunEvent, Started
 from experiments.runner.on_ray.duet_partners import duets_of
 from experiments.suite import RunSpec, Suite
@@ -26,7 +23,7 @@ class BusyHosts(FakeBackend):
     `waits_s` its waits for a quieter machine, which all last as long as they may.
     """
 
-    def __init__(self, monkeypatch: pytest.MonkeyPatch, folder: Path) -> None:
+    def __init__(self, folder: Path) -> None:
         super().__init__()
         self.folder = folder
         self.background: Callable[[RunSpec], float] = lambda _: IDLE_SHARE
@@ -34,8 +31,7 @@ class BusyHosts(FakeBackend):
         self.attempts: list[RunSpec] = []
         self.waits_s: list[float] = []
         self.clock_s = 0.0
-        use_fake_backends(monkeypatch, lambda _: self)
-        monkeypatch.setattr(Backends, "wait_for_quiet", lambda _, *limits: self._wait(*limits))
+        use_fake_backends(lambda _: self, self._wait)
 
     def run(self, suite: Suite | str, **settings) -> paxoscope.Results:
         self.attempts, self.waits_s = [], []

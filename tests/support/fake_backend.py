@@ -3,16 +3,16 @@
 import math
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import nullcontext
+from contextvars import Token
 from functools import partial
 from typing import Self
 
 import pandas as pd
-import pytest
 
 from actors.cluster.inventory import Node
 from actors.cluster.links import Link
 from experiments.metrics.run_result import RunResult
-from experiments.runner.backends import Backends
+from experiments.runner.backends import PROVIDER, Backends, Provider
 from experiments.runner.events import Ended, RunEvent, Started
 from experiments.runner.execution import execute
 from experiments.schema.tables import (
@@ -101,14 +101,34 @@ class FakeBackend:
             yield Ended(run, execute(partial(self._behave, run.config)))
 
 
-def use_fake_backends(monkeypatch: pytest.MonkeyPatch, create: Callable[..., FakeBackend]) -> None:
-    """Make each sweep open `create(address)`, whatever its runs need."""
-    monkeypatch.setattr(Backends, "_check", lambda *_: None)
-    monkeypatch.setattr(Backends, "wait_for_quiet", lambda _, _share, wait_s_max: wait_s_max)
-    monkeypatch.setattr(Backends, "_create", lambda backends, _: create(backends.address))
+class FakeProvider(Provider):
+    """Opens `create(address)`, whatever the runs need. `wait` gets the limits of each wait."""
+
+    def __init__(self, create: Callable[..., FakeBackend], wait: Callable[..., float]) -> None:
+        self._create, self._wait = create, wait
+
+    def check(self, *_: object) -> None:
+        pass
+
+    def create(self, backends: Backends, **_: object) -> FakeBackend:
+        return self._create(backends.address)
+
+    def wait_for_quiet(self, _address: str | None, share_max: float, wait_s_max: float) -> float:
+        return self._wait(share_max, wait_s_max)
 
 
-def leave_backends_closed(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Let `Backends` choose real backends, which neither start nor connect."""
-    create = Backends._create
-    monkeypatch.setattr(Backends, "_create", lambda *arguments: nullcontext(create(*arguments)))
+class _ClosedProvider(Provider):
+    def create(self, backends: Backends, *, is_live: bool):
+        return nullcontext(super().create(backends, is_live=is_live))
+
+
+def use_fake_backends(
+    create: Callable[..., FakeBackend], wait: Callable[..., float] = lambda _, wait_s: wait_s
+) -> Token[Provider]:
+    """Use a `FakeProvider` until the test ends. A wider fixture must enter the returned token."""
+    return PROVIDER.set(FakeProvider(create, wait))
+
+
+def leave_backends_closed() -> None:
+    """Let `Backends` choose real backends, which neither start nor connect, until the test ends."""
+    PROVIDER.set(_ClosedProvider())

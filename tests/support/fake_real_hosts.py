@@ -5,7 +5,6 @@ from collections.abc import Callable
 from pathlib import Path
 
 import numpy as np
-import pytest
 
 import paxoscope
 from actors.cluster.inventory import Node
@@ -81,15 +80,13 @@ def fetch(job: Path, home: Path) -> None:
 class FakeRealHosts:
     """Runs suites into one folder, on one `node`. `ran` has the last command's runs."""
 
-    def __init__(self, monkeypatch: pytest.MonkeyPatch, folder: Path) -> None:
+    def __init__(self, folder: Path) -> None:
         self.folder = folder
         self.node = WORKSTATION
         self.measure_links = list
         self.behave: Behave = served
         self.ran: list[RunConfig] = []
-        use_fake_backends(
-            monkeypatch, lambda _: FakeBackend(self._run, self.node, self.measure_links)
-        )
+        use_fake_backends(lambda _: FakeBackend(self._run, self.node, self.measure_links))
 
     def run(self, suite: str = "real_hosts", **settings) -> paxoscope.Results:
         self.ran = []

@@ -67,9 +67,9 @@ class Tuning:
 
 
 @pytest.fixture
-def tuning(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Tuning:
+def tuning(tmp_path: Path) -> Tuning:
     tuning = Tuning(tmp_path)
-    use_fake_backends(monkeypatch, tuning.backend)
+    use_fake_backends(tuning.backend)
     return tuning
 
 

@@ -9,7 +9,7 @@ from tests.support.fake_reproduction import Stage
 
 
 @pytest.fixture
-def stage(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Stage:
+def stage(tmp_path: Path) -> Stage:
     stage = Stage(tmp_path / "out")
-    use_fake_backends(monkeypatch, stage.backend)
+    use_fake_backends(stage.backend)
     return stage

@@ -39,8 +39,7 @@ QUICK_CLIENTS = ("--quick", "--figure", "throughput_by_clients")
 def reproduced(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stage]:
     """Reproduce one figure, for all tests that read the results or run the command again."""
     stage = Stage(tmp_path_factory.mktemp("reproduction") / "out")
-    with pytest.MonkeyPatch.context() as patch:
-        use_fake_backends(patch, stage.backend)
+    with pytest.MonkeyPatch.context() as patch, use_fake_backends(stage.backend):
         patch.setattr(sys, "argv", ["x", "reproduce", "--out", "a folder"])
         options = *QUICK_CLIENTS, "--backend", "ray", "--address", "head:6379"
         result = stage.run(*options)

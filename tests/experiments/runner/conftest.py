@@ -8,5 +8,5 @@ from tests.support.fake_real_hosts import FakeRealHosts
 
 
 @pytest.fixture
-def hosts(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> FakeRealHosts:
-    return FakeRealHosts(monkeypatch, tmp_path / "results")
+def hosts(tmp_path: Path) -> FakeRealHosts:
+    return FakeRealHosts(tmp_path / "results")

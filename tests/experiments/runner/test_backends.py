@@ -27,8 +27,8 @@ NULL = RunSpec(
 
 
 @pytest.fixture(autouse=True)
-def closed(monkeypatch):
-    leave_backends_closed(monkeypatch)
+def closed():
+    leave_backends_closed()
 
 
 def test_each_run_goes_to_its_backend_and_simulated_runs_come_first() -> None:
@@ -90,8 +90,8 @@ def test_a_later_stage_does_not_mistake_our_connection_for_the_users(
         Backends(address).open_next([LIVE])
 
 
-def test_a_changed_file_of_the_user_gets_new_workers(monkeypatch):
-    use_fake_backends(monkeypatch, lambda _: FakeBackend())
+def test_a_changed_file_of_the_user_gets_new_workers():
+    use_fake_backends(lambda _: FakeBackend())
     backends = Backends("local")
     first, _ = backends.open_next([SIM])
     second, _ = backends.open_next([SIM._replace(config=replace(SIM.config, own_files="other"))])
@@ -99,8 +99,8 @@ def test_a_changed_file_of_the_user_gets_new_workers(monkeypatch):
 
 
 @pytest.mark.parametrize("address", ["local", "head:6379"])
-def test_only_a_cluster_has_one_open_backend_at_a_time(monkeypatch, address):
-    use_fake_backends(monkeypatch, lambda _: FakeBackend())
+def test_only_a_cluster_has_one_open_backend_at_a_time(address):
+    use_fake_backends(lambda _: FakeBackend())
     backends = Backends(address)
     first, again, live = (backends.open_next([run])[0] for run in (SIM, SIM, LIVE))
     assert first is again

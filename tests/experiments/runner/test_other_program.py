@@ -26,8 +26,8 @@ GRID = {"load": "", "clients": [4], "protocol": "jpaxos", "duration_s": 0.2, "wa
 
 
 @pytest.fixture
-def hosts(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> FakeRealHosts:
-    hosts = FakeRealHosts(monkeypatch, tmp_path / "r")
+def hosts(tmp_path: Path) -> FakeRealHosts:
+    hosts = FakeRealHosts(tmp_path / "r")
     hosts.run(**GRID)
     return hosts
 
@@ -131,7 +131,7 @@ def test_no_writer_adds_to_a_folder_without_a_record(hosts) -> None:
 @pytest.mark.parametrize("name", sorted(each.parent.name for each in HERE.glob("*/runs.parquet")))
 @pytest.mark.sampled(every=4)
 def test_a_released_folder_runs_nothing_and_is_left_as_it_is(name, monkeypatch, tmp_path) -> None:
-    hosts = FakeRealHosts(monkeypatch, shutil.copytree(HERE / name, tmp_path / "r"))
+    hosts = FakeRealHosts(shutil.copytree(HERE / name, tmp_path / "r"))
     monkeypatch.chdir(shutil.copytree(HERE / "program", tmp_path / "program"))
     results = hosts.run(str(hosts.folder / store.SUITE_FILE))
     assert not hosts.ran
@@ -140,8 +140,8 @@ def test_a_released_folder_runs_nothing_and_is_left_as_it_is(name, monkeypatch, 
 
 
 @pytest.mark.system
-def test_tune_follows_the_same_rule(monkeypatch, tmp_path) -> None:
-    hosts = FakeRealHosts(monkeypatch, tmp_path / "r")
+def test_tune_follows_the_same_rule(tmp_path) -> None:
+    hosts = FakeRealHosts(tmp_path / "r")
     options = {"p99_ms": 500, "out": hosts.folder, "address": "local"}
     tune.run("real_hosts", GRID | {"window": [1, 2, 4]}, trials=2, **options)
     pretend_release(hosts.folder)

@@ -31,7 +31,7 @@ def _scattered_runs(monkeypatch: pytest.MonkeyPatch) -> None:
         return result
 
     monkeypatch.setenv("COLUMNS", "200")
-    use_fake_backends(monkeypatch, lambda _: FakeBackend(behave))
+    use_fake_backends(lambda _: FakeBackend(behave))
 
 
 def run(out: Path, **settings) -> paxoscope.Results:

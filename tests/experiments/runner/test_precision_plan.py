@@ -62,15 +62,14 @@ CLOSE = scattered(0.03, 0.03, faster=0.07)
 class Sweeps:
     """Sweeps into one folder, as `paxoscope run` does, and what they print."""
 
-    def __init__(self, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def __init__(self, folder: Path) -> None:
         self.folder = folder
-        self.monkeypatch = monkeypatch
         self.screen = io.StringIO()
 
     def run(self, behave: Behaviour, suite: Suite = SUITE) -> list[str]:
         """Run what is missing; return the protocols of these runs in order."""
         backend = FakeBackend(behave)
-        use_fake_backends(self.monkeypatch, lambda _: backend)
+        use_fake_backends(lambda _: backend)
         console = Terminal(file=self.screen, width=200)
         ended = run_suite(prepare_sweep(suite, self.folder), console)
         assert ended.is_complete
@@ -79,8 +78,8 @@ class Sweeps:
 
 
 @pytest.fixture
-def sweeps(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Sweeps:
-    return Sweeps(tmp_path / "results", monkeypatch)
+def sweeps(tmp_path: Path) -> Sweeps:
+    return Sweeps(tmp_path / "results")
 
 
 @pytest.mark.system

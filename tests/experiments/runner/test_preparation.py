@@ -10,8 +10,8 @@ from tests.support.fake_reproduction import invoke
 
 
 @pytest.fixture
-def suite_file(tmp_path, monkeypatch):
-    use_fake_backends(monkeypatch, lambda _: FakeBackend())
+def suite_file(tmp_path):
+    use_fake_backends(lambda _: FakeBackend())
     return paxoscope.run(protocol="raft", window=2, out=tmp_path / "first").folder / "suite.toml"
 
 

@@ -21,6 +21,7 @@ from experiments.storage.attempts import planned_id
 from experiments.storage.record import RECORD_FILE, Reason
 from experiments.suite import Suite
 from tests.support.busy_hosts import IDLE_SHARE, BusyHosts
+from tests.support.fake_backend import use_fake_backends
 from tests.support.fake_real_hosts import fetch
 
 BASE = {
@@ -34,8 +35,8 @@ RUNS = 6
 
 
 @pytest.fixture
-def hosts(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> BusyHosts:
-    return BusyHosts(monkeypatch, tmp_path / "results")
+def hosts(tmp_path: Path) -> BusyHosts:
+    return BusyHosts(tmp_path / "results")
 
 
 def ids(hosts: BusyHosts) -> list[str]:
@@ -141,15 +142,13 @@ def test_the_dashboard_learns_why_a_run_repeats(hosts, monkeypatch) -> None:
     assert ["30%" in reason for reason in reasons] == [False, True, *[False] * (RUNS - 1)]
 
 
-def test_an_interruption_between_two_attempts_loses_nothing(hosts, monkeypatch) -> None:
+def test_an_interruption_between_two_attempts_loses_nothing(hosts) -> None:
     def interrupt(_share_max: float, _wait_s: float) -> float:
         raise KeyboardInterrupt
 
     hosts.disturb(0.3)
-    with monkeypatch.context() as patch:
-        patch.setattr(hosts, "_wait", interrupt)
-        with pytest.raises(KeyboardInterrupt):
-            hosts.run(GRID)
+    with use_fake_backends(lambda _: hosts, interrupt), pytest.raises(KeyboardInterrupt):
+        hosts.run(GRID)
     assert shares(hosts.folder) == [0.3]
     hosts.run(GRID)
     assert (shares(hosts.folder), discarded(hosts.folder)) == ([IDLE_SHARE] * RUNS, [0.3])
@@ -220,10 +219,10 @@ def test_the_runs_of_a_duet_are_repeated_and_kept_together(hosts) -> None:
 
 
 @pytest.mark.system
-def test_a_search_builds_on_the_attempts_that_it_keeps(monkeypatch, tmp_path: Path) -> None:
-    calm = BusyHosts(monkeypatch, tmp_path / "calm")
+def test_a_search_builds_on_the_attempts_that_it_keeps(tmp_path: Path) -> None:
+    calm = BusyHosts(tmp_path / "calm")
     calm.run("real_hosts")
-    busy = BusyHosts(monkeypatch, tmp_path / "busy")
+    busy = BusyHosts(tmp_path / "busy")
     busy.disturb(IDLE_SHARE, IDLE_SHARE, 0.9)
     busy.run("real_hosts")
     assert busy.attempts[2].config.peak_role == "trial"

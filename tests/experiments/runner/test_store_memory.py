@@ -97,8 +97,8 @@ def test_hosts_may_spread_over_nodes_but_a_simulation_needs_one() -> None:
             store_memory.check_fits_on_any(config, nodes_bytes)
 
 
-def test_large_simulations_take_turns(monkeypatch: pytest.MonkeyPatch) -> None:
-    leave_backends_closed(monkeypatch)
+def test_large_simulations_take_turns() -> None:
+    leave_backends_closed()
     opened = Backends("local", at_once=8)
     for keys, at_once in ((2_000_000, 2), (10_000_000, 1), (1000, 8)):
         backend, _ = opened.open_next([run_with(kv_keys=keys, **SIMULATED)])

@@ -34,7 +34,7 @@ PEAKS = Suite(
 
 
 @pytest.fixture
-def made(monkeypatch: pytest.MonkeyPatch) -> list[FakeBackend]:
+def made() -> list[FakeBackend]:
     """Return the list of the backends that sweeps have opened."""
     made: list[FakeBackend] = []
 
@@ -42,7 +42,7 @@ def made(monkeypatch: pytest.MonkeyPatch) -> list[FakeBackend]:
         made.append(FakeBackend())
         return made[-1]
 
-    use_fake_backends(monkeypatch, backend)
+    use_fake_backends(backend)
     return made
 
 

@@ -158,9 +158,7 @@ def test_requirements_are_only_the_packages_that_paxoscope_needs(folder: Path) -
 
 
 @pytest.mark.long
-def test_an_unpacked_reproduction_can_be_continued(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_an_unpacked_reproduction_can_be_continued(tmp_path: Path) -> None:
     """Finished runs are not repeated, and a reproduction of another kind is refused."""
     backends: list[FakeBackend] = []
 
@@ -168,7 +166,7 @@ def test_an_unpacked_reproduction_can_be_continued(
         backends.append(FakeBackend())
         return backends[-1]
 
-    use_fake_backends(monkeypatch, backend)
+    use_fake_backends(backend)
     quick = ("reproduce", "--quick", "--figure", "throughput_by_clients", "--out")
     assert _paxoscope(*quick, tmp_path / "here").exit_code == 0
     archive = _write(tmp_path / "here")

@@ -35,8 +35,8 @@ def rules(results: paxoscope.Results) -> set[str]:
 
 
 @pytest.fixture
-def hosts(monkeypatch, tmp_path):
-    hosts = FakeRealHosts(monkeypatch, tmp_path / "sweep")
+def hosts(tmp_path):
+    hosts = FakeRealHosts(tmp_path / "sweep")
     hosts.node = Node("machine", frozenset(range(2)), math.inf, "Z80")
     return hosts
 

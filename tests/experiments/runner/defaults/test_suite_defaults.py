@@ -30,8 +30,8 @@ def suite_with(**settings) -> Suite:
 
 
 @pytest.fixture
-def laptop(monkeypatch, tmp_path):
-    hosts = FakeRealHosts(monkeypatch, tmp_path / "sweep")
+def laptop(tmp_path):
+    hosts = FakeRealHosts(tmp_path / "sweep")
     hosts.node = LAPTOP
     return hosts
 

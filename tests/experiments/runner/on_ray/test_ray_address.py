@@ -160,7 +160,7 @@ def test_a_slurm_job_whose_other_nodes_would_idle_gets_one_warning(
     monkeypatch.setenv("SLURM_JOB_NUM_NODES", nodes)
     monkeypatch.setenv("RAY_ADDRESS", variable)
     ray_address._warn_of_slurm_job.cache_clear()
-    leave_backends_closed(monkeypatch)
+    leave_backends_closed()
     for _ in range(2):
         Backends(given).open_next([RunSpec("run", config, 0)])
     assert ["slurm.sh" in message for message in caplog.messages] == [True] * warnings

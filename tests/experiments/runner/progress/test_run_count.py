@@ -35,9 +35,9 @@ from tests.support.fake_backend import FakeBackend, use_fake_backends
     ],
 )
 def test_a_search_has_one_run_count_from_the_form_to_the_result(
-    fields: dict[str, Any], backend: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    fields: dict[str, Any], backend: str, tmp_path: Path
 ) -> None:
-    use_fake_backends(monkeypatch, lambda _: FakeBackend())
+    use_fake_backends(lambda _: FakeBackend())
     suite = Suite(name="one", base={"backend": backend, "profile": "ethernet-10mbit"}, **fields)
     pipe = io.StringIO()
     suite = (sweep := prepare_sweep(suite, tmp_path)).suite
@@ -72,9 +72,9 @@ class _Stop(SweepObserver):
     ],
 )
 def test_a_resumed_sweep_continues_its_count(
-    fields: dict[str, Any], backend: str, results: int, tmp_path: Path, monkeypatch: Any
+    fields: dict[str, Any], backend: str, results: int, tmp_path: Path
 ) -> None:
-    use_fake_backends(monkeypatch, lambda _: FakeBackend())
+    use_fake_backends(lambda _: FakeBackend())
     suite = Suite(name="one", base={"backend": backend, "profile": "ethernet-10mbit"}, **fields)
     pipe = io.StringIO()
     console = Terminal(file=pipe, width=200)
