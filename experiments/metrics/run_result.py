@@ -109,6 +109,15 @@ class RunResult(NamedTuple):
         tables = {**self.tables, "placement": pd.DataFrame(rows)}
         return self._replace(tables=tables, version_mismatch=version_mismatch(rows))
 
+    def discarded(self, reason: str) -> RunResult:
+        """Return this result without its measurements. A violation of safety stays."""
+        return RunResult.failed(reason)._replace(
+            safety="" if self.safety == OK else self.safety,
+            evidence=self.evidence,
+            started_at=self.started_at,
+            wall_s=self.wall_s,
+        )
+
     @classmethod
     def failed(cls, reason: str) -> RunResult:
         """Return a result without measurements; `reason` becomes its outcome, in one line."""

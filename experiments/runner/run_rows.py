@@ -77,6 +77,8 @@ def _measured_columns(config: RunConfig, measured: RunResult) -> dict[str, Any]:
         measured = measured._replace(outcome=outage, safety="")
     if measured.outcome != OK:
         metrics = dict.fromkeys(metrics, math.nan)
+    if measured.safety not in (OK, ""):  # A violation is a result, whatever else went wrong.
+        measured = measured._replace(outcome=OK)
     return {
         **msgspec.structs.asdict(config),
         **metrics,

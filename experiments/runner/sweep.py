@@ -187,7 +187,7 @@ def _fail_if_files_changed(run: RunSpec, measured: RunResult) -> RunResult:
     if not has_changed_files(run.config):
         return measured
     reason = "your protocol, service or trace has changed since the sweep began; run it again"
-    return RunResult.failed(reason)._replace(started_at=measured.started_at, wall_s=measured.wall_s)
+    return measured.discarded(reason)
 
 
 def _store(
@@ -206,7 +206,8 @@ def _store(
     except OSError:  # Such as a full disk, on which no later run could be stored either.
         raise
     except Exception as error:
-        measured = failure(error)._replace(started_at=measured.started_at, wall_s=measured.wall_s)
+        measured = measured.discarded(failure(error).outcome)
         row = row_of(suite, run, measured, provenance)
+        results.save_evidence(run.run_id, measured.evidence)
         results.save_run(row, measured.tables)
     return row

@@ -64,6 +64,7 @@ from experiments.storage.derived_costs import with_derived_costs
 from experiments.storage.generated_files import back_up
 from experiments.storage.importer import rows as earlier_rows
 from experiments.storage.importer.annotations import with_annotations, with_undecided_reasons
+from experiments.storage.importer.attempts import with_visible_violations
 from experiments.storage.importer.records import (
     SETTLED_FILE,
     UNFINISHED_FILE,
@@ -271,6 +272,7 @@ def all_runs(folder: str | Path) -> pd.DataFrame:
         raise ResultsError(f"{path}: invalid run_id")
     table = without_rounding_errors(earlier_rows.with_former_values(table))
     table = with_annotations(with_undecided_reasons(table))
+    table = with_visible_violations(table)
     presentations.load(folder)  # The labels and colours of the user's protocols.
     return with_bottlenecks(_in_normal_form(with_derived_costs(table, folder)))
 
