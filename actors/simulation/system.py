@@ -298,10 +298,6 @@ class System:
 
     # --- Runs and their results ---
 
-    def run_until(self, completed: int, seconds: float) -> bool:
-        """Run until `completed` requests are answered; return whether that took under `seconds`."""
-        return self.world.run(seconds, lambda: self.completed >= completed)
-
     def settle(self, seconds: float) -> bool:
         """Stop the clients. Wait until all requests are answered and executed by all replicas."""
         for clients in self.clients:

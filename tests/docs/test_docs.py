@@ -47,6 +47,7 @@ from tests.docs.pages import (
     rows,
     section,
 )
+from tests.support.completion import run_until
 
 README = (ROOT / "README.md").read_text()
 PROTOCOLS_PAGE = read("explanations/protocols.md")
@@ -193,7 +194,7 @@ def test_the_documented_messages_per_request_are_correct(
         suspect_timeout_ms=600_000,
     )
     system = System(config, log=log)
-    assert system.run_until(completed=20, seconds=10)
+    assert run_until(system, completed=20, seconds=10)
     for clients in system.clients:
         clients.stop()
     system.world.run(seconds=1)  # Deliver the messages in transit.

@@ -8,6 +8,7 @@ from actors.simulation.system import System
 from experiments.extras.checking import message_counts
 from experiments.extras.teaching.playground import play, read_script
 from tests.docs.pages import example
+from tests.support.completion import run_until
 from tests.support.own_protocols import load
 
 EXAMPLE = example("Write a leaderless protocol")
@@ -34,7 +35,7 @@ def test_faults_block_the_example_but_it_stays_safe(scenario: str) -> None:
 
 def test_every_host_serves_clients_and_none_leads() -> None:
     system = System(WorkloadConfig(protocol=NAME, replicas=5, clients=10))
-    assert system.run_until(100, 1.0)
+    assert run_until(system, 100, 1.0)
     assert system.settle(1.0)
     assert system.verdict() == "ok"
     assert all(each.counts()["replies_out"] > 0 for each in system.replicas.values())
@@ -43,7 +44,7 @@ def test_every_host_serves_clients_and_none_leads() -> None:
 
 def test_idle_owners_fill_their_instances_with_no_ops_that_are_not_executed() -> None:
     system = System(WorkloadConfig(protocol=NAME, clients=1, client_actors=1))
-    assert system.run_until(5, 1.0)
+    assert run_until(system, 5, 1.0)
     assert system.settle(1.0)
     for replica in system.replicas.values():
         assert replica.executor.batches == system.completed < replica.status().decided
@@ -51,7 +52,7 @@ def test_idle_owners_fill_their_instances_with_no_ops_that_are_not_executed() ->
 
 def test_the_example_keeps_nothing_of_decided_instances() -> None:
     system = System(WorkloadConfig(protocol=NAME, clients=2, client_actors=1))
-    assert system.run_until(20, 1.0)
+    assert run_until(system, 20, 1.0)
     system.settle(1.0)
     system.world.run(0.1)
     assert all(

@@ -9,6 +9,7 @@ from actors.protocols.config import WorkloadConfig
 from actors.simulation.system import System
 from experiments.errors import InputError
 from experiments.extras.teaching.playground import play, read_script
+from tests.support.completion import run_until
 from tests.support.own_protocols import load
 
 TURNS = (Path(__file__).parent / "program" / "turns.py").read_text()
@@ -17,7 +18,7 @@ NAME = "own"
 
 def serving_hosts() -> list[int]:
     system = System(WorkloadConfig(protocol=NAME, clients=6))
-    assert system.run_until(60, 1.0)
+    assert run_until(system, 60, 1.0)
     assert system.settle(1.0)
     assert system.verdict() == "ok"
     nodes = system.world.nodes.items()

@@ -13,6 +13,7 @@ from actors.protocols.types import NodeId, ReplicaId
 from actors.simulation.simulator import Simulator
 from actors.simulation.system import System
 from tests.actors.protocols.manual_network import CLIENT_ACTOR, replica, requests
+from tests.support.completion import run_until
 
 R0, R1, R2 = map(replica, range(3))
 
@@ -64,7 +65,7 @@ def with_unsynced_decision() -> RecordedSystem:
 def test_a_run_may_end_before_the_vote_for_a_decision_is_synced() -> None:
     system = with_unsynced_decision()
     assert system.violations() == []
-    assert system.run_until(1, seconds=1.0)
+    assert run_until(system, 1, seconds=1.0)
     assert LearnRecord in system.steps(1)
 
 
@@ -74,7 +75,7 @@ def test_a_decision_that_a_crash_undoes_does_not_count() -> None:
     system.restart_without_unsynced_writes(1)
     system.reconnect()
     assert LearnRecord not in system.steps(1)
-    assert system.run_until(3, seconds=5.0)
+    assert run_until(system, 3, seconds=5.0)
     assert system.violations() == []
 
 
@@ -84,7 +85,7 @@ def test_a_promise_does_not_bind_a_replica_that_crashed_before_it_left_a_trace()
     system.give(1, (R2, Prepare(2, 0)))
     assert PromiseRecord in system.steps(1)
     system.restart_without_unsynced_writes(1)
-    assert system.run_until(3, seconds=1.0)
+    assert run_until(system, 3, seconds=1.0)
     assert system.replicas[1].ordering.view == 0
     assert system.violations() == []
 

@@ -36,6 +36,7 @@ from actors.simulation.simulator import Simulator
 from actors.simulation.system import System
 from tests.actors.protocols.manual_network import columns
 from tests.actors.services import store
+from tests.support.completion import run_until
 
 FIRST, SECOND = (
     tag_command(Request(0, 1), store.put(b"k", b"v")),
@@ -293,7 +294,7 @@ def test_votes_are_recorded_under_all_crash_models(crash_model: CrashModel) -> N
     config = WorkloadConfig(clients=1, client_actors=1, crash_model=crash_model)
     world = Simulator(1)
     recorder = Recorder(config, lambda: world.now)
-    assert System(config, world=world, recorder=recorder).run_until(3, 1.0)
+    assert run_until(System(config, world=world, recorder=recorder), 3, 1.0)
     voters = {
         step.host
         for step in recorder.history().steps

@@ -11,6 +11,7 @@ from actors.protocols.status import Status
 from actors.simulation.network import Network
 from actors.simulation.simulator import Simulator
 from actors.simulation.system import System
+from tests.support.completion import run_until
 
 
 @pytest.mark.parametrize(("is_healed", "reported"), [(True, 0), (False, 1)])
@@ -29,7 +30,7 @@ def test_only_a_replica_that_stays_behind_is_reported(*, is_healed: bool, report
 def test_a_replica_must_also_catch_up_without_load(*, is_healed: bool, reported: int) -> None:
     system = System(WorkloadConfig(protocol="spaxos", clients=1, client_actors=1))
     system.cut(2)
-    assert system.run_until(5, 1.0)
+    assert run_until(system, 5, 1.0)
     system.clients[0].stop()
     if is_healed:
         system.reconnect()

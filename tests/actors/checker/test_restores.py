@@ -18,6 +18,7 @@ from actors.protocols.log.durable_state import (
 )
 from actors.protocols.types import NodeId
 from actors.simulation.system import System
+from tests.support.completion import run_until
 
 
 def violations(protocol: str, is_lost: Callable[[AnyRecord], bool]) -> list[str]:
@@ -25,7 +26,7 @@ def violations(protocol: str, is_lost: Callable[[AnyRecord], bool]) -> list[str]
     config = WorkloadConfig(protocol=protocol, clients=3, client_actors=1, crash_model="full")
     system = System(config, recorder=Recorder(config, lambda: 0.0))
     system.suspect(1)
-    assert system.run_until(6, 10.0)
+    assert run_until(system, 6, 10.0)
     disk = system.world.process(NodeId("replica", 1)).disk
     disk.records = [record for record in disk.records if not is_lost(*decode([record]))]
     disk.queued.extendleft(reversed(disk.syncing))

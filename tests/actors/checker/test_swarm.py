@@ -15,6 +15,7 @@ from actors.protocols.registry import replicated_protocols
 from actors.protocols.types import NodeId
 from actors.simulation.simulator import Simulator
 from actors.simulation.system import System
+from tests.support.completion import run_until
 
 LINK = NodeId("replica", 0), NodeId("replica", 1)
 
@@ -36,7 +37,7 @@ def test_faults_can_aim_at_all_that_a_protocol_sends_between_hosts(protocol: str
     config = WorkloadConfig(protocol=protocol, replicas=5, clients=3)
     system, sent = System(config), set()
     system.world.network.filters.append(lambda _, each, delays_s: sent.add(type(each)) or delays_s)
-    system.run_until(10, 1.0)
+    run_until(system, 10, 1.0)
     assert sent
     assert sent <= set(types_in_use(config))
 

@@ -13,6 +13,7 @@ from actors.protocols.status import log_of
 from actors.protocols.types import NodeId
 from actors.simulation.network import Network
 from actors.simulation.system import System
+from tests.support.completion import run_until
 
 DISSEMINATING = ["spaxos", "mandator", "sraft"]
 STORE = {"service": "kv", "kv_writes": "put", "kv_get_fraction": 0, "kv_keys": 20}
@@ -92,7 +93,7 @@ def test_a_follower_that_cannot_send_stops_growing_and_catches_up_later(
     system.cut(2, one_way=True)
     sizes = []
     for _ in range(2):
-        assert system.run_until(system.completed + 250, seconds=10)
+        assert run_until(system, system.completed + 250, seconds=10)
         gauges = system.replicas[2].gauges()
         sizes.append([gauges[name] for name in ("stored_batches", "log_instances")])
     assert sizes[1] == sizes[0]

@@ -9,6 +9,7 @@ from actors.simulation.network import Network
 from actors.simulation.system import System
 from tests.actors.protocols.manual_network import Envelope, coordinator, replica, replied
 from tests.actors.protocols.restartable_system import RestartableSystem, command
+from tests.support.completion import run_until
 
 R0, R1, R2 = map(replica, range(3))
 SUSPECT_S = 1.0
@@ -106,11 +107,11 @@ def test_on_slow_links_replies_resume_a_few_round_trips_after_an_outage(
         client_timeout_ms=60_000,
     )
     system = System(config, Network(round_trip_s / 2, round_trip_s / 2))
-    assert system.run_until(40, seconds=120)
+    assert run_until(system, 40, seconds=120)
     system.cut(0)
     system.world.run(outage_s)
     system.reconnect()
-    assert system.run_until(system.completed + 1, seconds=10 * round_trip_s)
+    assert run_until(system, system.completed + 1, seconds=10 * round_trip_s)
 
 
 @pytest.mark.parametrize("answer_s", [0.5, 1.0, 1.3])
@@ -122,7 +123,7 @@ def test_a_snapshot_arrives_although_each_answer_takes_many_retransmission_timeo
     )
     system = System(config)
     system.cut(2)
-    assert system.run_until(5, seconds=1)
+    assert run_until(system, 5, seconds=1)
     system.clients[0].stop()
     system.world.run(0.5)
     system.reconnect()

@@ -14,6 +14,7 @@ from actors.transport.codec import FrameDecoder, encode
 from experiments.errors import InputError
 from experiments.extras.checking.case_options import check_protocols
 from tests.actors.protocols.manual_network import Echo
+from tests.support.completion import run_until
 from tests.support.own_protocols import load
 
 
@@ -88,7 +89,7 @@ def test_a_declared_grid_decides_without_a_majority(monkeypatch: pytest.MonkeyPa
     load(monkeypatch, "own", own("JPaxosReplica", "quorums=Grid"))
     system = System(WorkloadConfig(protocol="own", replicas=9, clients=1, client_actors=1))
     system.crash(1, 2, 4, 5, 7, 8)  # All but the leader's column.
-    assert system.run_until(3, 0.1)
+    assert run_until(system, 3, 0.1)
 
 
 @pytest.mark.parametrize("field", ['clients="all"', "crash_models=()", 'crash_models="full"'])

@@ -6,6 +6,7 @@ from actors.protocols.config import WorkloadConfig
 from actors.protocols.types import NodeId
 from actors.simulation.network import Network
 from actors.simulation.system import System
+from tests.support.completion import run_until
 
 
 def _replica(number: int) -> NodeId:
@@ -32,7 +33,7 @@ def _slow_network() -> Network:
 
 
 def _makes_progress(system: System) -> bool:
-    return system.run_until(system.completed + 20, 30.0)
+    return run_until(system, system.completed + 20, 30.0)
 
 
 @pytest.mark.parametrize("protocol", ["jpaxos", "spaxos"])

@@ -12,6 +12,7 @@ from actors.protocols.verdict.safety_check import OK
 from actors.simulation.network import Network
 from actors.simulation.system import System
 from actors.simulation.trace import Event
+from tests.support.completion import run_until
 
 Trace = list[Event]
 
@@ -282,6 +283,6 @@ def test_replies_larger_than_a_frame_are_split() -> None:
         seed=3,
     )
     system = System(config)
-    assert system.run_until(900, 60.0)
+    assert run_until(system, 900, 60.0)
     assert system.settle(60.0)
     assert system.verdict() == "ok"

@@ -25,6 +25,7 @@ from actors.services.null import NullWorkload
 from actors.simulation.network import Network
 from actors.simulation.system import System
 from tests.actors.protocols.manual_network import columns, coordinator, replica, rows
+from tests.support.completion import run_until
 
 Sent = dict[NodeId, list[tuple[int, int]]]
 TIMEOUT_S = 2.0
@@ -664,7 +665,7 @@ def test_after_a_leader_crash_clients_resume_within_the_timeout(
     system.crash(0)
     system.world.run(0.01)  # Deliver the messages in flight.
     detection_s, retry_s = 0.75, client_timeout_ms / 4e3
-    assert system.run_until(system.completed + 1, detection_s + retry_s)
+    assert run_until(system, system.completed + 1, detection_s + retry_s)
 
 
 def test_one_client_probes_a_failed_host_that_others_take_for_the_leader_for_too_long() -> None:
@@ -698,7 +699,7 @@ def test_after_all_hosts_restart_clients_find_any_leader_soon(protocol: str, win
         system.restart(host)
     system.world.run(0.1)
     system.suspect(winner)
-    assert system.run_until(system.completed + 5, TIMEOUT_S + 0.2)
+    assert run_until(system, system.completed + 5, TIMEOUT_S + 0.2)
     assert system.leader == winner
 
 

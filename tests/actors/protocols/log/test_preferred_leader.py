@@ -9,6 +9,7 @@ from actors.protocols.messages import AppendEntries, TimeoutNow
 from actors.protocols.registry import PROTOCOLS
 from actors.simulation.network import Network
 from actors.simulation.system import System
+from tests.support.completion import run_until
 
 TIMEOUT_S = 0.2
 STEP_S = 0.005
@@ -82,7 +83,7 @@ def test_a_leader_whose_successor_crashes_during_the_transfer_goes_on() -> None:
     assert system.world.wait(lambda: raft.successor == 0, 4 * TIMEOUT_S, 0.001)
     system.crash(0)
     term = raft.current_term
-    assert system.run_until(system.completed + 30, seconds=TIMEOUT_S * 2)
+    assert run_until(system, system.completed + 30, seconds=TIMEOUT_S * 2)
     assert (raft.is_leader, raft.current_term) == (True, term)
 
 

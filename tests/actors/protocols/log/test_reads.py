@@ -10,6 +10,7 @@ from actors.simulation.network import Network
 from actors.simulation.system import System
 from tests.actors.protocols.manual_network import replica, requests
 from tests.actors.protocols.restartable_system import RestartableSystem
+from tests.support.completion import run_until
 
 PAIRS = [
     (name, reads_from)
@@ -35,7 +36,7 @@ def answers(running: System, seconds: float) -> int:
 @pytest.mark.sampled(every=6, first=2)
 def test_reads_are_answered_but_not_ordered(protocol: str, reads_from: ReadsFrom) -> None:
     running = system(reads_from, protocol=protocol, kv_get_fraction=0.5)
-    assert running.run_until(300, seconds=10)
+    assert run_until(running, 300, seconds=10)
     assert running.settle(10)
     assert running.verdict() == "ok"
     reads = int(running.reads.sum())
@@ -86,7 +87,7 @@ def test_answers_to_queries_are_no_sign_of_a_leader() -> None:
     answers(running, 0.1)
     running.crash(3, 4)
     running.cut(0, 2)
-    assert running.run_until(running.completed + 100, seconds=3)
+    assert run_until(running, running.completed + 100, seconds=3)
     assert running.replicas[1].ordering.is_leader
 
 
