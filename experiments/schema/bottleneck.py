@@ -146,7 +146,6 @@ LOAD_CAUSES = (Cause.CLIENTS, Cause.OFFERED_RATE)
 
 _CAUSES = {cause.value: cause for cause in Cause}
 _PLACES = {place.value: place for place in Place}
-_PLACES["the follower"] = Place.FOLLOWER  # The advice of release 0.3.0 stores this.
 
 UNTUNED = ", untuned"
 """Ends the stored name of a bottleneck that `is_untuned`."""

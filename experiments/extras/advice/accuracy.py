@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from actors.host_limits.profiles import NONE
 from experiments.extras.advice.assessment import Assessment
-from experiments.extras.advice.candidates import ONE_LEADER, RELAYS, SHARED_DISSEMINATION
+from experiments.extras.advice.candidates import RELAYS, SHARED_DISSEMINATION
 from experiments.extras.advice.design import Design
 from experiments.extras.advice.model_error import (
     OVERESTIMATED,
@@ -87,9 +87,7 @@ def _peak_situation(
 def _cpu_situation(design: Design) -> Situation | None:
     if design.name == SHARED_DISSEMINATION:
         return Situation.DISSEMINATION
-    # In the answers of earlier releases, the baseline also says that it needs building.
-    has_one_leader = design.name == ONE_LEADER or not design.needs_building
-    return Situation.CPU if has_one_leader else OVERESTIMATED.get(design.name)
+    return OVERESTIMATED.get(design.name) if design.needs_building else Situation.CPU
 
 
 def _statistic(question: Question, subject: Assessment) -> Statistic | None:

@@ -26,7 +26,8 @@ from experiments.extras.advice.recommendation import missed_needs
 from experiments.extras.advice.results import with_results_of_equal
 from experiments.extras.advice.what_if import Outcome, Quantity
 from experiments.schema.bottleneck import Bottleneck, Cause
-from experiments.storage.side_files import ADVICE_FILE, read_json
+from experiments.storage.advice_file import read_advice
+from experiments.storage.side_files import ADVICE_FILE
 from experiments.storage.table_files import ResultsError
 
 
@@ -73,7 +74,7 @@ class Advice(msgspec.Struct, frozen=True):
         """Return the answer in a result folder, if it has one. Raise ResultsError."""
         if folder is None or not (folder / ADVICE_FILE).is_file():
             return None
-        return read_json(folder / ADVICE_FILE, Advice)
+        return read_advice(folder, Advice)
 
     @property
     def decision(self) -> Decision:
@@ -145,7 +146,7 @@ class Advice(msgspec.Struct, frozen=True):
             "gain_bound": "unknown" if speedup is None else speedup.times.bound,
             "leader_wait_is_lower_bound": design.wait_s("leader_wait_s").may_be_higher,
             "follower_wait_is_lower_bound": design.wait_s("follower_wait_s").may_be_higher,
-            "needs_building": design.needs_building and design is not self.designs[0],
+            "needs_building": design.needs_building,
             "window": design.window or math.nan,
             "batch_bytes": design.batch_bytes or math.nan,
             **self._load_cells(assessment),

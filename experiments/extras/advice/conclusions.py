@@ -80,7 +80,7 @@ class NoneIsEnough(NamedTuple):
     least_ms: float
     """The time of `nearest`'s round trips and syncs."""
     remedies: Remedies | None
-    """None until the last simulation has ended, and in the answers of earlier releases."""
+    """None until the last simulation has ended."""
 
 
 class TooFewHosts(NamedTuple):

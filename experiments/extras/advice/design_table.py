@@ -307,8 +307,6 @@ def _legend_of_peaks(decision: Decision) -> Iterator[str]:
         )
     if baseline.is_lower_bound:
         yield "Gains are upper bounds. A gain in parentheses compares two bounds."
-    if decision.question.regions and not baseline.tuning:  # As earlier releases have stored them.
-        yield "Peaks assume a single region. Across regions, they need larger windows."
 
 
 def _legend_of_costs(designs: Sequence[Design]) -> Iterator[str]:
