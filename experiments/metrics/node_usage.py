@@ -1,8 +1,7 @@
 """Measures how busy the Ray nodes of a run were: their CPU quotas, their machines and their links.
 
 The input is the table `counters`. An actor with a `HostMeter` has sampled its whole node there:
-each replica, and a client actor on each node without hosts. Simulated runs and earlier releases
-have no node samples.
+each replica, and a client actor on each node without hosts. Simulated runs have no node samples.
 """
 
 import math

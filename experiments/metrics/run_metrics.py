@@ -227,7 +227,7 @@ def _operation_metrics(config: RunConfig, operations: pd.DataFrame | None) -> di
         "missed_read_share": quotient(
             float(counts[kind == "missed read"].sum()), float(counts[is_read].sum())
         ),
-        # The clients of earlier releases first filled the store, with operations called "load".
+        # Only a user's workload reports such operations. The built-in ones preload the store.
         "loading_share": quotient(float(counts[kind == "load"].sum()), float(counts.sum())),
     }
 

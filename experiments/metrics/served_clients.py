@@ -49,7 +49,7 @@ def service_by_host(counters: pd.DataFrame, warmup_s: float, duration_s: float) 
 
     The latency is by Little's law, so it includes the requests that got no reply in the window. It
     is nan if a host has answered too few for that, so that the result would exceed the time since
-    the load began. Earlier releases did not count these.
+    the load began. The table is empty if the counters lack the outstanding requests per host.
     """
     clients = counters[counters["host"] < 0]
     samples = in_window(clients, warmup_s, duration_s).filter(like=_OUTSTANDING).fillna(0.0)

@@ -1,7 +1,7 @@
 """Declares the measured columns of the table of runs: what each means, and how it is shown.
 
-A new measured column needs an entry here, in addition to the code that computes it. Older results
-then get nan in it. A `Measure` can be on an axis of a figure, and has a median in each point.
+A new measured column needs an entry here, in addition to the code that computes it. Stored runs
+without it read as nan. A `Measure` can be on an axis of a figure, and has a median in each point.
 columns.toml describes all other columns.
 """
 

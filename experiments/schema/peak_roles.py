@@ -38,7 +38,7 @@ BEST = "best"
 """The `peak_role` that a comparison gives to the best trial of `paxoscope tune`. No run has it."""
 
 _UNLESS_FAIR: dict[str, Any] = {"cores_per_host": 0, "lagging_replicas": "leave_behind"}
-"""The placeholders of the `fair_settings`: the values of external systems and older searches."""
+"""The placeholders of the `fair_settings`: their values where a search does not set them."""
 
 
 def as_asked(table: pd.DataFrame) -> pd.DataFrame:

@@ -45,7 +45,6 @@ from msgspec.structs import replace
 
 from actors.notation.text_files import STORED_SUITE
 from actors.protocols.clients.regions import normal_form
-from experiments.metrics.bottlenecks.detection import with_bottlenecks
 from experiments.metrics.failover import without_rounding_errors
 from experiments.metrics.window_latency import PERCENTILES
 from experiments.schema import suite_order
@@ -65,6 +64,7 @@ from experiments.storage.generated_files import back_up
 from experiments.storage.importer import rows as earlier_rows
 from experiments.storage.importer.annotations import with_annotations, with_undecided_reasons
 from experiments.storage.importer.attempts import with_visible_violations
+from experiments.storage.importer.bottlenecks import with_bottlenecks
 from experiments.storage.importer.records import (
     SETTLED_FILE,
     UNFINISHED_FILE,

@@ -25,13 +25,11 @@ Counters do not always show a cause. For a simulated run,
 
 import math
 
-import pandas as pd
 from msgspec.structs import replace
 
 from actors.protocols.registry import PROTOCOLS
 from actors.protocols.spaxos.batch_ids import ID_BYTES
 from actors.services.registry import SERVICES
-from experiments.metrics.bottlenecks.evidence import EVIDENCE, older_evidence
 from experiments.metrics.measurement_window import measured_window
 from experiments.metrics.offered_load import answers_offered_rate
 from experiments.model.capacity import batch_settings, capacity, open_batches
@@ -48,7 +46,7 @@ from experiments.schema.bottleneck import (
     cause_of,
     is_at_soft_quota,
 )
-from experiments.schema.rows import Run, RunOrPoint, as_run, cell, is_external, runs_in
+from experiments.schema.rows import Run, RunOrPoint, cell, is_external
 from experiments.suite.run_config import RunConfig, config_of
 
 REAL_SATURATED_SHARE = 0.85
@@ -163,7 +161,7 @@ def _doubt_on_real_hosts(run: Run) -> Doubt | None:
 
     With one client for each host, no request waits for another, so nothing can be saturated.
     """
-    is_measured = run.get("own_node", math.nan) >= 0  # Older results keep their verdicts.
+    is_measured = run.get("own_node", math.nan) >= 0  # A simulated run has no nodes.
     if not is_measured or run["clients"] <= run["replicas"]:
         return None
     if is_external(run):
@@ -296,17 +294,3 @@ def better_options(row: RunOrPoint) -> str:
         if with_options.throughput_rps * (1 - BATCH_LOSS_SHARE_MAX) > row["capacity_rps"]:
             return options
     return ""
-
-
-def with_bottlenecks(runs: pd.DataFrame) -> pd.DataFrame:
-    """Return runs with `limited_by` and its evidence, which older results do not store."""
-    stored = runs.reindex(columns=["limited_by", "busiest_resource", *EVIDENCE])
-    older = runs[stored["limited_by"].isna()]
-    if older.empty:
-        return runs
-    rows = []
-    for run in runs_in(older):
-        evidence = older_evidence(run)
-        rows.append({"limited_by": limited_by(as_run({**run, **evidence})).value, **evidence})
-    all_limits = pd.concat([stored.drop(older.index), pd.DataFrame(rows, older.index)])
-    return runs.assign(**all_limits.astype({"limited_by": str, "busiest_resource": str}))

@@ -33,7 +33,6 @@ from experiments.model.capacity import (
     LARGE_BATCH_BYTES,
     batch_settings,
     capacity,
-    open_batches,
 )
 from experiments.schema.bottleneck import (
     FOLLOWER_LAG_SHARE_MAX,
@@ -45,8 +44,8 @@ from experiments.schema.bottleneck import (
     Place,
 )
 from experiments.schema.measures import REAL_LIMITS, SURVEYED_LINK
-from experiments.schema.rows import Run, as_run, cell, is_external
-from experiments.suite.run_config import RunConfig, config_of
+from experiments.schema.rows import Run, as_run, is_external
+from experiments.suite.run_config import RunConfig
 
 EVIDENCE = (
     "busiest_share",
@@ -105,7 +104,7 @@ def evidence(config: RunConfig, counters: pd.DataFrame, run: Run) -> dict[str, A
 
     if config.is_modelled:
         available = capacities_by_host(run, counters) if config.slow_hosts else capacities(run)
-        utilizations, client_link_share = _utilizations(hosts, available), math.nan
+        utilizations, client_link_share = utilizations_of(hosts, available), math.nan
     else:
         utilizations, client_link_share = _measure_unmodelled(
             run, hosts, nodes, physical_cores, host_of_actor
@@ -118,9 +117,9 @@ def evidence(config: RunConfig, counters: pd.DataFrame, run: Run) -> dict[str, A
     if not config.is_modelled:
         by_role = _without_cpu_behind_full_link(by_role)
         candidates = {resource: utilizations[resource] for resource in by_role}
-    busiest = _busiest_resource_columns(by_role, hosts["leads"])
+    busiest = busiest_resource_columns(by_role, hosts["leads"])
     # A slow host can be saturated in both roles, and then neither role's mean shows it.
-    busiest_host = _busiest_resource_columns(candidates, hosts["leads"])
+    busiest_host = busiest_resource_columns(candidates, hosts["leads"])
     # If every host is saturated, roles tell nothing. Overload makes them change all the time.
     is_everywhere = Bottleneck.named(busiest_host["busiest_resource"]).place is Place.EVERY_HOST
     saturates_all = is_everywhere and busiest_host["busiest_share"] >= SATURATED_SHARE
@@ -268,7 +267,7 @@ def _shared_cores_share(config: RunConfig, run: Run, nodes: pd.DataFrame) -> flo
     return float(np.minimum(share, 1.0))
 
 
-def _utilizations(
+def utilizations_of(
     usage: pd.DataFrame | Mapping[str, Floats], available: pd.DataFrame | Mapping[str, float]
 ) -> Utilizations:
     """Return the utilization of the links and the cores, given the `USAGE` of each host."""
@@ -297,7 +296,7 @@ def _machine_share(
     return float(share)
 
 
-def _busiest_resource_columns(utilizations: Utilizations, leads: ArrayLike) -> dict[str, Any]:
+def busiest_resource_columns(utilizations: Utilizations, leads: ArrayLike) -> dict[str, Any]:
     """Return the columns `busiest_resource` and `busiest_share`. `leads` is true for the leader."""
     by_host = {
         resource: np.asarray(utilizations[resource], float)
@@ -394,32 +393,3 @@ def _capacity_with_batches(config: RunConfig, batch_bytes: int) -> float:
     # With one open batch, each batch bears the cost of its own acknowledgements.
     changes = {"dissemination_window": 1, batch_settings(config).size: batch_bytes}
     return capacity(replace(config.workload_config(), **changes)).throughput_rps
-
-
-def older_evidence(run: Run) -> dict[str, Any]:
-    """Estimate `evidence` for a run of an earlier release, from the mean usage in its row."""
-    config = config_of(run)
-    host_kinds = ["leader_host", "other_hosts"] if config.replicas > 1 else ["leader_host"]
-    usage = {}
-    for key in USAGE:
-        usage[key] = np.array([cell(run, f"{key}_{kind}") for kind in host_kinds], float)
-    utilizations = _utilizations(usage, capacities(run))
-    machine_share = math.nan
-    if not config.is_modelled:
-        actors_per_host = 2 if batch_settings(config).disseminates else 1
-        utilizations[Cause.CPU] = usage["cpu_cores"] / actors_per_host
-        host_cores = run["cpu_us_per_request"] * run["throughput_rps"] / 1e6
-        client_cores = run["cpu_cores_busiest_client_actor"] * config.client_actors
-        if run["nodes"] == 1:
-            machine_share = (host_cores + client_cores) / run["cores"] + run["background_cpu_share"]
-    requests_per_batch, batches = open_batches(config)  # The first is negative if it is unknown.
-    requests_in_window = requests_per_batch * batches
-    has_backlog = 0 < requests_in_window < run["in_flight"]
-    return {
-        **_busiest_resource_columns(utilizations, [kind == "leader_host" for kind in host_kinds]),
-        "batch_loss_share": 1 - run["throughput_rps"] / run["capacity_rps"],
-        "backlog_share": run["window_full_share"] if has_backlog else 0.0,
-        "machine_share": machine_share,
-        "client_link_share": math.nan,
-        "batch_bytes_mean": math.nan,
-    }

@@ -10,10 +10,10 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from actors.protocols.clients import latency_histogram
-from experiments.metrics.bottlenecks.detection import with_bottlenecks
 from experiments.metrics.run_metrics import OPERATIONS, run_metrics
 from experiments.schema.measures import DOWNTIMES
 from experiments.schema.tables import EVENTS_COLUMNS, LATENCY_COLUMNS, REVISION, TIMELINE_COLUMNS
+from experiments.storage.importer.bottlenecks import with_bottlenecks
 from experiments.storage.store import RESULTS_FORMAT
 from experiments.suite.run_config import RunConfig
 

@@ -5,10 +5,11 @@ import math
 import pandas as pd
 import pytest
 
-from experiments.metrics.bottlenecks.detection import limited_by, with_bottlenecks
+from experiments.metrics.bottlenecks.detection import limited_by
 from experiments.metrics.bottlenecks.evidence import EVIDENCE
 from experiments.schema.bottleneck import Cause
 from experiments.schema.bottleneck_names import bottleneck_name
+from experiments.storage.importer.bottlenecks import with_bottlenecks
 from experiments.suite import Suite, run_of
 from tests.benchmarks.peaks import measure
 from tests.support.results.result_set import runs_of
