@@ -10,7 +10,7 @@ from pathlib import Path
 import tomli_w
 
 from dashboards.report import report_files, suite_report
-from experiments.analysis.last_suite import last_suite
+from experiments.analysis.last_suite import LastSuite
 from experiments.analysis.sweep import Sweep
 from experiments.errors import exporting
 from experiments.extras.calibration.calibration_file import CALIBRATION_FILE
@@ -40,8 +40,8 @@ def write_for(sweep: Sweep) -> Path:
     folder = sweep.folder
     assert folder is not None
     of_folder = write(folder)
-    run_ids, suite = sorted(sweep.all_runs["run_id"]), last_suite(folder, sweep.all_runs)
-    if (run_ids, suite) == (sorted(read_runs(folder)["run_id"]), last_suite(folder)):
+    run_ids, suite = sorted(sweep.all_runs["run_id"]), sweep.context.suite.document
+    if (run_ids, suite) == (sorted(read_runs(folder)["run_id"]), LastSuite.read(folder).document):
         return of_folder
     digest = hashlib.sha256(repr((run_ids, suite)).encode()).hexdigest()[:8]
     report = suite_report.render_part(sweep, f"report-{digest}.toml")

@@ -21,10 +21,10 @@ from dashboards.summary import Findings, findings_of
 from experiments.analysis.curves.operating_point import OperatingPoint
 from experiments.analysis.estimates.estimate import ENDS
 from experiments.analysis.estimates.points import aggregate_repeats
-from experiments.analysis.last_suite import with_last_suite
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import SweepContext
 from experiments.analysis.sweep_pair import SweepPair
-from experiments.analysis.warnings.result_checks import group_by_rule
+from experiments.analysis.warnings.result_checks import group_by_rule_among
 from experiments.errors import InputError
 from experiments.runner.outcome import print_outcome
 from experiments.schema.points import POINT, varying_settings
@@ -66,7 +66,7 @@ class Results:
     def __init__(self, folder: Path, runs: pd.DataFrame, *, is_complete: bool = True) -> None:
         self.folder = folder.absolute()
         """The absolute path of the result folder."""
-        self.runs = with_last_suite(runs, folder)
+        self.runs = runs.copy(deep=False)
         """A DataFrame with one row per run. `paxoscope list columns` describes the columns."""
         self.is_complete = is_complete
         """Whether all runs of the suite are there.
@@ -74,6 +74,7 @@ class Results:
         Runs are missing if the sweep is running or was interrupted, or if your protocol file was
         edited during it.
         """
+        self._context = SweepContext.read(folder)  # Now, since another sweep may replace the suite.
         self._without_baseline: Results | None = None
 
     def __bool__(self) -> bool:
@@ -187,16 +188,16 @@ class Results:
             >>> many.with_baseline(few).table()["folder"].tolist()
             ['few', 'few', 'many', 'many']
         """
-        sweep = SweepPair.of(baseline._sweep, self._sweep).sweep
+        sweep = paired(baseline, self).sweep
         is_complete = self.is_complete and baseline.is_complete
         both = Results(self.folder, sweep.runs, is_complete=is_complete)
-        both._sweep = sweep
+        both._context, both._sweep = sweep.context, sweep
         both._without_baseline = self if self._without_baseline is None else self._without_baseline
         return both
 
     @cached_property
     def _sweep(self) -> Sweep:
-        return Sweep(self.runs, self.folder)
+        return Sweep(self.runs, self._context, self.folder)
 
     @cached_property
     def warnings(self) -> pd.DataFrame:
@@ -247,12 +248,16 @@ class Results:
 
     def latex_table(self) -> str:
         """Return `table(by_load=True)` for LaTeX, which needs the packages booktabs and siunitx."""
-        sweep = self._sweep if len(self._sweep.points) else Sweep(self._runs_to_describe())
+        sweep = (
+            self._sweep
+            if len(self._sweep.points)
+            else Sweep(self._runs_to_describe(), self._context)
+        )
         return latex_with_notes(sweep, sweep.table())
 
     def methods(self) -> str:
         """Return the methods paragraph for a paper, as Markdown. It says how the runs were made."""
-        return methods_paragraph(self._runs_to_describe(), MARKDOWN, self.folder)
+        return methods_paragraph(self._runs_to_describe(), self._context, MARKDOWN, self.folder)
 
     def _runs_to_describe(self) -> pd.DataFrame:
         """Return the runs. Raise InputError if none of them is valid."""
@@ -286,8 +291,10 @@ class Results:
 
         table = None if self._sweep.points.empty else self._sweep.table()
         texts = table and text_table_of(self._sweep, table, ROWS_MAX)
-        warnings = group_by_rule(
-            texts.unstated(self.warnings) if texts else self.warnings, self.runs
+        warnings = group_by_rule_among(
+            texts.unstated(self.warnings) if texts else self.warnings,
+            self.runs,
+            self._context.suite,
         )
         head = headline_of(self._sweep, table)
         text = html.render("notebook.html", headline=head, table=texts, warnings=warnings)
@@ -295,3 +302,8 @@ class Results:
         # On a terminal, IPython would open a browser for it.
         if Terminal().is_jupyter and self.figures:
             display(self.figure())
+
+
+def paired(baseline: Results, current: Results) -> SweepPair:
+    """Return the sweeps of two results as a pair."""
+    return SweepPair.of(baseline._sweep, current._sweep)

@@ -6,8 +6,6 @@ from os import PathLike, fspath
 
 from actors.operating_system import expand_home
 from experiments.analysis.regressions import THRESHOLD_PERCENT, Comparison
-from experiments.analysis.sweep import Sweep
-from experiments.analysis.sweep_pair import SweepPair
 from experiments.errors import ArgumentError
 from experiments.runner.preparation import prepare_sweep
 from experiments.runner.rerun import warn_of_other_hardware
@@ -19,7 +17,7 @@ from experiments.suite.parsing import suite_of_settings
 from experiments.suite.unused import unused_arguments
 from experiments.terminal import Terminal, note
 from paxoscope._arguments import check_single_values
-from paxoscope._results import Results
+from paxoscope._results import Results, paired
 
 
 def run(
@@ -157,6 +155,5 @@ def compare(
     check_single_values(threshold=threshold)
     before = a if isinstance(a, Results) else load(a)
     after = b if isinstance(b, Results) else load(b)
-    baseline, current = (Sweep(each.runs, each.folder) for each in (before, after))
     unfinished = [name for name, each in (("A", before), ("B", after)) if not each.is_complete]
-    return Comparison.of(*SweepPair.of(baseline, current).runs_to_judge, threshold, unfinished)
+    return Comparison.of(*paired(before, after).sweeps_to_judge, threshold, unfinished)

@@ -246,7 +246,8 @@ def test_new_resumed_and_loaded_results_follow_the_order_and_measure_of_the_suit
         pd.testing.assert_frame_equal(results.table(), loaded.table())
     for table in (new.table(), new.with_baseline(resumed).table()):
         assert table.loc[0, ["case", "protocol"]].tolist() == ["near", "spaxos"]
-        assert table.attrs["measure"] == "bytes_per_request"
+        first, second = table["bytes_per_request"][:2]
+        assert table["vs_protocol"][1] == pytest.approx(second / first)
 
 
 @pytest.mark.long

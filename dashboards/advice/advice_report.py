@@ -11,7 +11,7 @@ from dashboards.report.shown_sweep import ShownSweep
 from dashboards.summary import findings_of
 from experiments.analysis import Sweep
 from experiments.extras.advice.answer import Advice
-from experiments.storage import ResultsError, read_runs
+from experiments.storage import ResultsError
 from experiments.storage.side_files import ADVICE_FILE
 from experiments.text import Headline
 from experiments.text.tags import Tag
@@ -27,7 +27,7 @@ def render(folder: Path) -> str:
 
     Raises ResultsError if the runs cannot be read.
     """
-    sweep = Sweep(read_runs(folder), folder)
+    sweep = Sweep.read(folder)
     try:
         advice = Advice.stored(folder)
     except ResultsError as error:

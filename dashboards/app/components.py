@@ -18,7 +18,7 @@ from dashboards.figures.failures import Failure
 from dashboards.figures.style import theme
 from dashboards.report.html import PLOTLY_CONFIG
 from dashboards.report.sweep_view import SweepView
-from experiments.analysis import Cell, group_by_rule
+from experiments.analysis import Cell, Sweep, group_by_rule, group_by_rule_among
 from experiments.analysis.warnings.rules import RULES
 from experiments.schema import MEASURES
 from experiments.text.numbers import cell_text, interval_text
@@ -255,14 +255,18 @@ def empty_state(title: str, text: str, command: str) -> Any:
     return dmc.Alert([dmc.Text(text), dmc.Code(command, block=True)], title=title, color="blue")
 
 
-def warnings_alert(warnings: pd.DataFrame, runs: pd.DataFrame | None = None) -> Any | None:
+def warnings_alert(warnings: pd.DataFrame, sweep: Sweep | None = None) -> Any | None:
     """Return an alert that lists the warnings by rule, or None if there are none.
 
-    If `runs` are given, each item also names the affected points (combinations of settings). Advice
+    With their `sweep`, each item also names the affected points (combinations of settings). Advice
     to change a setting has a link to the form, if the runs come from one known folder.
     """
     if warnings.empty:
         return None
+    if sweep:
+        summaries = group_by_rule_among(warnings, sweep.all_runs, sweep.context.suite)
+    else:
+        summaries = group_by_rule(warnings)
     items = [
         dmc.ListItem(
             [
@@ -271,7 +275,7 @@ def warnings_alert(warnings: pd.DataFrame, runs: pd.DataFrame | None = None) -> 
                 *form_links.advice_links(summary, warnings),
             ]
         )
-        for summary in group_by_rule(warnings, runs)
+        for summary in summaries
     ]
     item_list = dmc.List(items, size="sm", spacing="xs")
     return dmc.Alert(item_list, title=warnings_heading(warnings), color=severity_colour(warnings))

@@ -19,8 +19,7 @@ from flask import g, has_app_context, has_request_context
 
 from dashboards.app.background import BackgroundCommand
 from dashboards.app.sweep_watcher import SweepWatcher
-from experiments.analysis import Sweep, SweepPair, aggregate_repeats
-from experiments.analysis.last_suite import last_suite
+from experiments.analysis import Sweep, SweepContext, SweepPair, aggregate_repeats
 from experiments.analysis.setting_origins import SettingOrigins
 from experiments.analysis.sweep_pair import Side
 from experiments.analysis.warnings.result_checks import (
@@ -33,7 +32,7 @@ from experiments.analysis.warnings.result_checks import (
 from experiments.analysis.warnings.rules import MIXED_FRAMES
 from experiments.jobs.cluster_state import ClusterState
 from experiments.jobs.job_file import FolderJobs, read_jobs
-from experiments.schema import suite_order
+from experiments.schema import SuiteOrder
 from experiments.storage import (
     RUNS_FILE,
     ResultsError,
@@ -71,6 +70,7 @@ class _CachedFolder:
         self.stamp = stamp
         runs = read_runs(folder)
         self.runs = runs.assign(point=point_ids(name, runs), folder=name)
+        self.context = SweepContext.read(folder)
         self._name = name
         self._folder = folder
         self.cached: dict[Hashable, Any] = {}
@@ -93,11 +93,13 @@ class _CachedFolder:
     @cached_property
     def sweep(self) -> Sweep:
         points = self.points.assign(point=self.points.index)  # Table rows keep only the columns.
-        return Sweep(self.runs, self._folder, points, self.warnings)
+        return Sweep(self.runs, self.context, self._folder, points, self.warnings)
 
     @cached_property
     def warnings(self) -> pd.DataFrame:
-        return check_results(self.runs).merge(self.runs[["run_id", "point", "folder"]])
+        return check_results(self.runs, self.context).merge(
+            self.runs[["run_id", "point", "folder"]]
+        )
 
 
 class ResultIndex:
@@ -208,12 +210,18 @@ class ResultIndex:
         """
         return _concat(folder.points for folder in self._read_all(names))
 
+    def context(self, names: Iterable[str]) -> SweepContext:
+        """Return the context of the `runs` and `points` of folders. One must be readable."""
+        contexts = [folder.context for folder in self._read_all(names)]
+        order = SuiteOrder.joined(context.suite.order for context in contexts)
+        return SweepContext.shared_by(contexts).with_order(order)
+
     def origins(self, names: Iterable[str]) -> SettingOrigins:
         """Return who has set the settings in the runs of folders. One must be readable."""
         readable = [name for name in dict.fromkeys(names) if not self.problem(name)]
 
         def compute() -> SettingOrigins:
-            suites = (last_suite(self.root / name) for name in readable)
+            suites = (self._read(name).context.suite.document for name in readable)
             return SettingOrigins.of(self.runs(readable), suites)
 
         return self.cached("origins", readable, compute)
@@ -464,4 +472,4 @@ def _concat(tables: Iterable[pd.DataFrame]) -> pd.DataFrame:
         return pd.DataFrame()
     if len(parts) == 1:
         return parts[0]
-    return suite_order.concatenated(parts)
+    return pd.concat(parts)

@@ -17,12 +17,11 @@ from msgspec.structs import replace
 
 from dashboards.app import activity, form_links
 from dashboards.app.result_index import ResultIndex, printable
-from experiments.analysis import Sweep
+from experiments.analysis import LastSuite, Sweep
 from experiments.analysis.outline import Outline
-from experiments.analysis.sweep import suite_description
 from experiments.errors import InputError
 from experiments.extras.advice.answer import stored_advice
-from experiments.storage import RUNS_FILE, SUITE_FILE, read_notes, read_runs
+from experiments.storage import RUNS_FILE, SUITE_FILE, read_notes
 from experiments.storage.store import is_finished
 from experiments.text import save_summary, stamp_of, summarize
 from experiments.text.likeness import likeness
@@ -96,7 +95,7 @@ class SweepList:
         stamp = stamp_of(folder)
         try:
             # This bypasses the index, which would keep every folder's tables in memory.
-            summary = summarize(Sweep(read_runs(self._results.path(name)), folder), stamp)
+            summary = summarize(Sweep.read(self._results.path(name)), stamp)
             summary = replace(summary, is_finished=is_finished(folder))
             if advice := stored_advice(folder):
                 summary = replace(summary, answer=advice.sentence)
@@ -135,7 +134,7 @@ class SweepList:
     def _row(self, name: str, commands: _Commands, like: Outline) -> ListedSweep:
         folder = self._results.root / name
         found = self._summary(name, folder)
-        summary = found or Summary("", title=suite_description(folder)[0])
+        summary = found or Summary("", title=LastSuite.read(folder).description[0])
         is_running, is_stopped = (
             any(activity.is_within(name, each) for each in folders) for folders in commands
         )

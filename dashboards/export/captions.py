@@ -2,13 +2,14 @@
 
 The caption of a figure has three parts:
 
-1. `FigureType.caption`, a template whose placeholders, such as `{faults}`, `_PHRASES` fills.
+1. `FigureType.caption`, a template whose placeholders, such as `{faults}`, `_phrases` fills.
 2. The meaning of the marks that this figure has, such as error bars.
 3. The setup: hosts, round trips, load and workload.
 """
 
 import re
 from collections.abc import Callable, Iterator, Mapping
+from functools import partial
 from pathlib import PurePath
 
 import pandas as pd
@@ -27,8 +28,8 @@ from dashboards.figures.style import theme
 from experiments.analysis import (
     KEYS,
     REGION,
-    OperatingPoint,
     Sweep,
+    SweepContext,
     aggregate_repeats,
     has_lifted_quota,
     place_in_regions,
@@ -99,6 +100,7 @@ def of_figure(
     plot: theme.FigureType[...],
     figure: go.Figure,
     runs: pd.DataFrame,
+    context: SweepContext,
     *,
     has_own_axes: bool = False,
 ) -> str:
@@ -106,7 +108,8 @@ def of_figure(
 
     If the user has chosen its axes, they replace the first sentence of `plot.caption`.
     """
-    shown_runs = with_printed_values(figure, entry_of(plot).shown(runs[is_valid(runs)]))
+    valid = runs[is_valid(runs)]
+    shown_runs = with_printed_values(figure, entry_of(plot).shown_runs(valid, context))
     is_light = has_lifted_quota(shown_runs)
     if (
         plot in _ALONG_SUBJECT
@@ -119,7 +122,7 @@ def of_figure(
         shown_runs = shown_runs[shown_runs["run_id"].isin(run_ids)]
 
     def fill(placeholder: re.Match[str]) -> str:
-        return _PHRASES[placeholder["name"]](shown_runs)
+        return _phrases(context)[placeholder["name"]](shown_runs)
 
     filled_caption = re.sub(r"\{(?P<name>\w+)\}", fill, plot.caption)
     if has_own_axes and "panels" in facts_of(figure):
@@ -131,10 +134,10 @@ def of_figure(
 
 def of_sweep_figure(plot: theme.FigureType[...], figure: go.Figure, sweep: Sweep) -> str:
     """Return the caption of a figure that a sweep's page shows."""
-    runs, chosen = sweep.runs, OperatingPoint.chosen_for(sweep.runs)
+    runs, chosen = sweep.runs, sweep.context.chosen_point
     if chosen and not chosen.is_peak:  # Its readings come from the open loops alone.
         runs = runs[runs["arrival_rate_rps"] > 0]
-    return of_figure(plot, figure, runs, has_own_axes=plot in _ALONG_SUBJECT)
+    return of_figure(plot, figure, runs, sweep.context, has_own_axes=plot in _ALONG_SUBJECT)
 
 
 def take_notes(figure: go.Figure) -> None:
@@ -197,8 +200,8 @@ def _drawn_load_phrase(runs: pd.DataFrame) -> str:
     return f"with {counted_values(runs['clients'], 'client')}"
 
 
-def _low_load_phrase(runs: pd.DataFrame) -> str:
-    idle = low_load_points(aggregate_repeats(runs))
+def _low_load_phrase(runs: pd.DataFrame, context: SweepContext) -> str:
+    idle = low_load_points(aggregate_repeats(runs), context)
     return f"{counted_values(idle['clients'], 'client')} and {_workload_phrase(idle)}"
 
 
@@ -234,25 +237,31 @@ def _if_repeated(text: str) -> Callable[[pd.DataFrame], str]:
     return phrase
 
 
-_PHRASES: Mapping[str, Callable[[pd.DataFrame], str]] = {
-    "baseline": lambda runs: protocol_name(baseline_protocol(runs)),
-    "delays": _delays_phrase,
-    "drawn_load": _drawn_load_phrase,
-    "faults": _faults_sentence,
-    "fewest_clients": lambda runs: counted_values(at_lowest_load(runs)["clients"], "client"),
-    "high_load": _high_load_phrase,
-    "low_load": _low_load_phrase,
-    "numbers": _if_repeated("Each number is the median of the repeats, with {intervals}."),
-    "pooled": _if_repeated("The samples of all repeats are pooled."),
-    "reads": lambda runs: describe_read_paths({*runs["reads_from"]}),
-    "size": lambda runs: size_name(runs).lower(),
-    "trials": lambda runs: counted_values(aggregate_repeats(runs)["repeats"], "valid trial"),
-    "unmodelled_cpu": lambda runs: (
-        "We did not model CPU cost." if runs["cpu_us_per_request"].isna().all() else ""
-    ),
-    "worst_runs": _if_repeated("Of the repeats, we show the one in which a client waited longest."),
-}
-"""For each caption placeholder, the function that builds its text from the drawn runs."""
+def _phrases(context: SweepContext) -> Mapping[str, Callable[[pd.DataFrame], str]]:
+    """Return for each placeholder the function that builds its text from the drawn runs."""
+    return {
+        "baseline": lambda runs: protocol_name(baseline_protocol(runs)),
+        "delays": _delays_phrase,
+        "drawn_load": _drawn_load_phrase,
+        "faults": _faults_sentence,
+        "fewest_clients": lambda runs: counted_values(
+            at_lowest_load(runs, context)["clients"], "client"
+        ),
+        "high_load": _high_load_phrase,
+        "low_load": partial(_low_load_phrase, context=context),
+        "numbers": _if_repeated("Each number is the median of the repeats, with {intervals}."),
+        "pooled": _if_repeated("The samples of all repeats are pooled."),
+        "reads": lambda runs: describe_read_paths({*runs["reads_from"]}),
+        "size": lambda runs: size_name(runs).lower(),
+        "trials": lambda runs: counted_values(aggregate_repeats(runs)["repeats"], "valid trial"),
+        "unmodelled_cpu": lambda runs: (
+            "We did not model CPU cost." if runs["cpu_us_per_request"].isna().all() else ""
+        ),
+        "worst_runs": _if_repeated(
+            "Of the repeats, we show the one in which a client waited longest."
+        ),
+    }
+
 
 _MARKS = {
     "bound: ": "The dashed line is the latency bound. Pale discs mark the best settings within it.",

@@ -22,7 +22,7 @@ from dashboards.figures.style import theme
 from experiments.analysis import Sweep, aggregate_repeats
 from experiments.errors import InputError, exporting
 from experiments.schema import is_valid
-from experiments.storage import PAPER, RUNS_FILE, Output, digest, read_runs
+from experiments.storage import PAPER, RUNS_FILE, Output, digest
 from experiments.text import (
     LATEX,
     MARKDOWN,
@@ -73,7 +73,7 @@ def write(folder: Path, out: Path, width_cm: float, remedy: str = "choose anothe
     Raises InputError if there is no valid run, no browser, or a user's file in the way. In the last
     case, the message offers the `remedy`.
     """
-    sweep = Sweep(read_runs(folder), folder)
+    sweep = Sweep.read(folder)
     if not is_valid(sweep.runs).any():
         raise InputError(f"{folder}: no run is valid, so there is nothing to write")
     figure_by_name, caption_by_name = {}, {}
@@ -84,7 +84,7 @@ def write(folder: Path, out: Path, width_cm: float, remedy: str = "choose anothe
     texts = {
         LATEX_FILE: f"{head}\n{_latex_document(sweep, caption_by_name, float_by_name)}",
         MARKDOWN_FILE: _markdown_document(sweep, caption_by_name),
-        REFERENCES_FILE: bibtex(cited(sweep.runs)),
+        REFERENCES_FILE: bibtex(cited(sweep.runs, sweep.context)),
     }
     output = Output(PAPER, out, remedy, _looks_generated)
     output.write(pdfs | {name: text.encode() for name, text in texts.items()})
@@ -106,10 +106,10 @@ def _figures(sweep: Sweep) -> Iterator[tuple[str, go.Figure, str]]:
     question = sweep.table().question
     leading = [*first_figures(sweep, sweep.table()), *measure_figures(sweep, question)]
     first = list(dict.fromkeys(each.plot for each in leading))
-    further = of_paper(aggregate_repeats(sweep.runs), sweep.p99_ms_max)
+    further = of_paper(aggregate_repeats(sweep.runs), sweep.context)
     if question.varied and not has_curves_by_clients(sweep.points):
         further = [plot for plot in further if plot not in BY_CLIENTS]  # They would have no lines.
-    if _THROUGHPUT_BY.get(headline.place(sweep.points, question).x) in further:
+    if _THROUGHPUT_BY.get(headline.place(sweep.points, question, sweep.context).x) in further:
         first = [plot for plot in first if plot is not headline.throughput]
     for plot in [*first, *further]:
         figure = FigureChoice(plot).draw(sweep)
@@ -153,9 +153,8 @@ def _latex_document(
         _latex_float(float_by_name[name], f"\\includegraphics{{{name}}}\n", caption_by_name[name])
         for name in caption_by_name
     )
-    return "\n".join(
-        [f"{methods_paragraph(sweep.runs, LATEX, sweep.folder)}\n", table, *figure_blocks]
-    )
+    methods = methods_paragraph(sweep.runs, sweep.context, LATEX, sweep.folder)
+    return "\n".join([f"{methods}\n", table, *figure_blocks])
 
 
 def _markdown_document(sweep: Sweep, caption_by_name: Mapping[str, str]) -> str:
@@ -165,9 +164,8 @@ def _markdown_document(sweep: Sweep, caption_by_name: Mapping[str, str]) -> str:
     figure_blocks = (
         f"![{markdown_text(caption_by_name[name])}]({name}.pdf)\n" for name in caption_by_name
     )
-    return "\n".join(
-        [f"{methods_paragraph(sweep.runs, MARKDOWN, sweep.folder)}\n", table, *figure_blocks]
-    )
+    methods = methods_paragraph(sweep.runs, sweep.context, MARKDOWN, sweep.folder)
+    return "\n".join([f"{methods}\n", table, *figure_blocks])
 
 
 def _results_stamp(folder: Path) -> str:

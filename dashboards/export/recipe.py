@@ -19,6 +19,7 @@ from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.drawing.view import View
 from dashboards.figures.scatter import custom, label_by_folder
 from dashboards.figures.selection import figures
+from experiments.analysis import Sweep, SweepContext
 from experiments.errors import InputError
 from experiments.storage import read_runs
 from experiments.suite import selection
@@ -49,6 +50,11 @@ class Recipe:
         runs = label_by_folder(pd.concat(parts, ignore_index=True))
         return runs[runs["is_wanted"]].drop(columns="is_wanted")
 
+    @cached_property
+    def context(self) -> SweepContext:
+        """The context of the `runs`."""
+        return SweepContext.shared_by([SweepContext.read(folder) for folder in self.folders])
+
     def draw(self) -> go.Figure:
         """Draw the figure without its notes, which the `caption` has. Raises InputError."""
         if not self.name:
@@ -57,7 +63,8 @@ class Recipe:
         if len(self.folders) > 1 and entry and not entry.takes_points:
             reason = "reads the tables of a single folder; leave out --with"
             raise InputError(f"figure {self.name!r}: {reason}")
-        figure = figures.figure(self.folders[0], self.name, self.runs, view=None, **self.options)
+        sweep = Sweep(self.runs, self.context, self.folders[0])
+        figure = figures.figure_of(sweep, self.name, **self.options)
         captions.take_notes(figure)
         return figure
 
@@ -71,7 +78,7 @@ class Recipe:
         runs = self.runs[View(where=self.options.get("where", {})).is_shown(self.runs)]
         is_along_subject = plot in (custom, headline.throughput, headline.latency)
         has_own_axes = is_along_subject or "x" in self.options or "percentile" in self.options
-        return captions.of_figure(plot, figure, runs, has_own_axes=has_own_axes)
+        return captions.of_figure(plot, figure, runs, self.context, has_own_axes=has_own_axes)
 
     def command(self, *further: str) -> str:
         """Return the command that draws the figure. `further` are its last arguments."""

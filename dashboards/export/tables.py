@@ -39,7 +39,6 @@ from experiments.schema import (
     has_own_latencies,
     has_rates,
     in_tables,
-    named_by_suite,
     points_in,
 )
 from experiments.suite import PERCENTILE_COLUMNS, SHOWN_CHOICES
@@ -65,7 +64,7 @@ from experiments.text import (
     sweep_caveats,
     unit_label,
     unused_lengths,
-    value_texts,
+    value_texts_among,
 )
 
 _LEFT_OUT = ("cpu_us_per_request", "read_ms_p99", "write_ms_p99")
@@ -212,7 +211,7 @@ def _setting_column(
     if not unused and all(is_quantity(key, value) for value in values):
         unit = unit_label(key)
         return f"{heading} ({unit})" if unit else heading, values
-    texts = value_texts(key, set(values), table.points)
+    texts = value_texts_among(key, set(values), table.points, table.context.baseline)
     return heading, [texts[value] for value in values]
 
 
@@ -224,7 +223,7 @@ def _measure_titles(table: ComparisonTable) -> dict[str, str]:
     if has_own_latencies(runs):
         hidden.add("latency_ms_p50")
     titles = {}
-    tail = PERCENTILE_COLUMNS[named_by_suite(runs).percentile]
+    tail = PERCENTILE_COLUMNS[table.context.suite.percentile]
     for measure in in_tables(runs, tail):
         if measure.column not in hidden:
             prefix = "Latency " if measure.column.startswith("latency") else ""

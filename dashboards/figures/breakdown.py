@@ -29,7 +29,15 @@ from dashboards.figures.drawing.horizontal_bars import (
 from dashboards.figures.drawing.layout import AUTOMATIC, Layout, Panel, View, place_settings
 from dashboards.figures.serving_hosts import Split, host_groups, needed_split
 from dashboards.figures.style import theme
-from experiments.analysis import LOADS, StoredTable, is_at_reference_rate, nearest_runs, usual_load
+from experiments.analysis import (
+    LOADS,
+    NO_SUITE,
+    StoredTable,
+    SweepContext,
+    is_at_reference_rate,
+    nearest_runs,
+    usual_load,
+)
 from experiments.errors import InputError
 from experiments.schema import (
     ALL,
@@ -109,6 +117,7 @@ def latency_breakdown(
     requests: str = ALL,
     *,
     by_host: bool | None = None,
+    context: SweepContext = NO_SUITE,
 ) -> go.Figure:
     """Plot the phases of "all" `requests`, or of the "slowest" 1%.
 
@@ -120,7 +129,7 @@ def latency_breakdown(
         runs = runs[runs["run_id"].isin(phases["run_id"])]
     if runs.empty:
         raise InputError("figure 'latency_breakdown': these runs have no breakdown")
-    layout = with_loads_in_labels(_place(runs, view))
+    layout = with_loads_in_labels(_place(runs, context, view))
     phases = StoredTable.of(phases).rows(layout.points)
     splits = _splits(layout, phases[phases["subset"] == ALL], by_host=by_host)
     bars = [
@@ -148,15 +157,15 @@ def latency_breakdown(
 # --- Numbers ------------------------------------------------------------------------------------
 
 
-def _place(runs: pd.DataFrame, view: View) -> Layout:
+def _place(runs: pd.DataFrame, context: SweepContext, view: View) -> Layout:
     """Give the lowest, middle and highest load a column each, unless the view places the load."""
     load = usual_load(runs)
     if view.columns or load in (view.rows, *view.where):
-        return place_settings(runs, view, x="")
+        return place_settings(runs, context, view, x="")
     if has_rates(runs):
-        return _place_rates(runs, view)
+        return _place_rates(runs, context, view)
     if has_peaks(runs):
-        return _place_search(runs, view)
+        return _place_search(runs, context, view)
     curves = split_into_curves(runs, load)
     shared = set.intersection(*(set(curve.rows[load]) for curve in curves))
     run_ids: list[str] = []
@@ -166,27 +175,27 @@ def _place(runs: pd.DataFrame, view: View) -> Layout:
         run_ids.extend(curve.rows.loc[is_kept, "run_id"])
         if len(loads) > 1:
             view = replace(view, columns=load)
-    return place_settings(runs[runs["run_id"].isin(run_ids)], view, x="")
+    return place_settings(runs[runs["run_id"].isin(run_ids)], context, view, x="")
 
 
-def _place_search(runs: pd.DataFrame, view: View) -> Layout:
+def _place_search(runs: pd.DataFrame, context: SweepContext, view: View) -> Layout:
     """Put a peak search's lowest load beside its peak. Each protocol has its own client counts."""
-    peak = place_settings(runs, view, x="", directions=["rows"])
-    lowest = place_settings(runs, view, x="", directions=["rows"], at_load="lowest")
+    peak = place_settings(runs, context, view, x="", directions=["rows"])
+    lowest = place_settings(runs, context, view, x="", directions=["rows"], at_load="lowest")
     have_same_rows = [row.labels for row in peak.panels] == [row.labels for row in lowest.panels]
     has_lower_loads = set(lowest.points["run_id"]) != set(peak.points["run_id"])
     if not (peak.tuning and has_lower_loads and have_same_rows and peak.printed == lowest.printed):
-        return place_settings(runs, view, x="")
+        return place_settings(runs, context, view, x="")
     tuning = "with the client counts and settings from the peak search"
     return replace(_side_by_side("clients", {"lowest load": lowest, "peak": peak}), tuning=tuning)
 
 
-def _place_rates(runs: pd.DataFrame, view: View) -> Layout:
+def _place_rates(runs: pd.DataFrame, context: SweepContext, view: View) -> Layout:
     """Put the reference rate beside each protocol's highest steady rate, if that differs.
 
     At a chosen operating point, the nearest measured rate takes the place of the highest.
     """
-    rates, is_reference = runs[_RATE], is_at_reference_rate(runs)
+    rates, is_reference = runs[_RATE], is_at_reference_rate(runs, context)
     designs = design_numbers(runs)
     is_overloaded = runs["overloaded"].groupby([designs, rates]).transform("max") > 0
     highest_rps = rates.mask(is_overloaded & ~is_reference).groupby(designs).transform("max")
@@ -195,9 +204,9 @@ def _place_rates(runs: pd.DataFrame, view: View) -> Layout:
     if (nearest := nearest_runs(runs)) is not None:
         is_highest, name = runs["run_id"].isin(nearest["run_id"]), "nearest measured rate"
     if is_reference.equals(is_highest):
-        return place_settings(runs[is_reference], view, x="", pooled=[_RATE])
+        return place_settings(runs[is_reference], context, view, x="", pooled=[_RATE])
     reference, highest = (
-        place_settings(runs[is_chosen], view, x="", directions=["rows"], pooled=[_RATE])
+        place_settings(runs[is_chosen], context, view, x="", directions=["rows"], pooled=[_RATE])
         for is_chosen in (is_reference, is_highest)
     )
     if [row.labels for row in reference.panels] != [row.labels for row in highest.panels]:

@@ -3,12 +3,15 @@
 Reports, papers, the dashboard and the reproduction all take their figures from here. A figure is
 named after its function. To add a figure, write the function and add a `CatalogueFigure` to
 `_ENTRIES`. Reports show it once `dashboards.figures.selection.questions` also lists it.
+
+The manual lets users call these functions with bare tables, so their `context` has a default.
+The functions that they call have none, and `CatalogueFigure.draw_tables` always passes it.
 """
 
 import inspect
 import math
 from annotationlib import Format
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -38,9 +41,9 @@ from dashboards.figures.time_series.partitions import costs_of_broken_links
 from dashboards.figures.time_series.run import run_over_time
 from dashboards.figures.time_series.side_by_side import faults_over_time
 from dashboards.figures.transport_cost import cost_per_curve, transport_costs
-from experiments.analysis import WARNINGS, Sweep, read_regions
+from experiments.analysis import WARNINGS, Sweep, SweepContext, read_regions
 from experiments.errors import InputError
-from experiments.schema import has_rates, is_valid
+from experiments.schema import SuiteOrder, has_rates, is_valid
 from experiments.storage import measurements_of
 from experiments.suite import FIGURES as OF_REPRODUCTION
 from experiments.text import setting_phrase
@@ -69,7 +72,9 @@ class CatalogueFigure(NamedTuple):
     plot: theme.FigureType[...]
     read: Read = _read_points
     shown: Callable[[pd.DataFrame], pd.DataFrame] = _all_runs
-    """Selects the valid runs that the figure shows. Its caption describes only these."""
+    """Selects the valid runs that the figure shows."""
+    is_at_lowest_load: bool = False
+    """Whether it shows only the lowest load of these runs."""
     options: Sequence[str] = ()
     """The names of its optional arguments."""
     applies_to_suite: theme.AppliesTo | None = None
@@ -83,6 +88,11 @@ class CatalogueFigure(NamedTuple):
     """The fields of a view that change the figure, beside `where`, if it `takes_view`."""
     follows_table: bool = False
     """Whether it always shows only what counts in the comparison table."""
+
+    def shown_runs(self, runs: pd.DataFrame, context: SweepContext) -> pd.DataFrame:
+        """Return the valid runs that the figure shows. Its caption describes only these."""
+        shown = self.shown(runs)
+        return at_lowest_load(shown, context) if self.is_at_lowest_load else shown
 
     def applies_to(self, points: pd.DataFrame) -> bool:
         """Return whether the figure applies to a table of points, which must not be empty."""
@@ -107,12 +117,16 @@ class CatalogueFigure(NamedTuple):
     @property
     def takes_view(self) -> bool:
         """Whether it has a `Layout`. Otherwise a view can only filter its runs."""
-        return "view" in inspect.signature(self.plot, annotation_format=Format.STRING).parameters
+        return "view" in self._parameters
+
+    @property
+    def _parameters(self) -> Collection[str]:
+        return inspect.signature(self.plot, annotation_format=Format.STRING).parameters
 
     def draw_sweep(self, sweep: Sweep, view: View = AUTOMATIC, **options: object) -> go.Figure:
         """Draw the figure from a sweep's counted runs, without recomputing its points.
 
-        So a marker carries its index in the sweep's points, or its run id. Raises as `draw` does.
+        So a marker carries its index in the sweep's points, or its run id. Raises like `draw_all`.
         """
         if self.follows_table:
             tables = self.read(sweep)
@@ -124,15 +138,7 @@ class CatalogueFigure(NamedTuple):
                 runs = runs[runs["run_id"].isin(sweep.runs["run_id"])]
             by_id = sweep.narrowed(runs.set_axis(runs["run_id"].tolist()))
             return self.draw_all(by_id, view, **options)
-        if self.takes_view:
-            options["view"] = view
-        return self.plot(*tables, **options)
-
-    def draw(
-        self, folder: Path, runs: pd.DataFrame, view: View = AUTOMATIC, **options: object
-    ) -> go.Figure:
-        """Draw the figure from some runs of a folder. Raises as `draw_all` does."""
-        return self.draw_all(Sweep(runs, folder), view, **options)
+        return self.draw_tables(tables, sweep.context, view, options)
 
     def draw_all(self, sweep: Sweep, view: View = AUTOMATIC, **options: object) -> go.Figure:
         """Draw the figure from all runs of a sweep, unless it `follows_table`.
@@ -146,10 +152,8 @@ class CatalogueFigure(NamedTuple):
             if key not in self.choices and getattr(view, key) != getattr(AUTOMATIC, key):
                 advice = f"its options are {', '.join([*self.choices, 'where'])}"
                 raise InputError(f"figure {name!r}: {key} is not supported; {advice}")
-        if self.takes_view:
-            options["view"] = view
         if not view.where or (self.takes_view and (self.takes_points or self.follows_table)):
-            return self.plot(*self.read(sweep), **options)
+            return self.draw_tables(self.read(sweep), sweep.context, view, options)
         runs = sweep.figure_runs
         shown = runs[view.is_shown(runs)]
         if not is_valid(shown).any():
@@ -161,23 +165,37 @@ class CatalogueFigure(NamedTuple):
             raise InputError(
                 f"figure {name!r}: the where filter matches no run that it can show; {advice}"
             )
-        figure = self.plot(*self.read(narrowed), **options)
-        return _with_filter(figure, view, runs, shown)
+        figure = self.draw_tables(self.read(narrowed), sweep.context, view, options)
+        return _with_filter(figure, view, runs, shown, sweep.context.suite.order)
+
+    def draw_tables(
+        self,
+        tables: Sequence[Any],
+        context: SweepContext,
+        view: View,
+        options: Mapping[str, object],
+    ) -> go.Figure:
+        """Call `plot` with what `read` has returned, and the context and view if it takes them."""
+        offered = {"context": context, "view": view}
+        taken = {name: offered[name] for name in offered.keys() & self._parameters}
+        return self.plot(*tables, **taken, **options)
 
 
 def _with_filter(
-    figure: go.Figure, view: View, runs: pd.DataFrame, shown: pd.DataFrame
+    figure: go.Figure, view: View, runs: pd.DataFrame, shown: pd.DataFrame, order: SuiteOrder
 ) -> go.Figure:
     """Print the filter on a figure drawn from the `shown` runs, or list alternative values."""
     facts = facts_of(figure)
     if "printed" in facts:
         offers = [
-            each | {"values": offered_values(runs, each["setting"])} for each in facts["printed"]
+            each | {"values": offered_values(runs, each["setting"], order)}
+            for each in facts["printed"]
         ]
         return figure.update_layout(meta={**facts, "printed": offers})
     phrases = (
         " or ".join(
-            setting_phrase(key, value, runs["service"]) for value in offered_values(shown, key)
+            setting_phrase(key, value, runs["service"])
+            for value in offered_values(shown, key, order)
         )
         for key in view.where
     )
@@ -278,7 +296,7 @@ def _of_host_load(sweep: Sweep) -> Sequence[Any]:
     if comparison is None or sweep.folder is None:
         raise InputError("figure 'host_usage': needs two protocols with equal settings")
     load = read_load(sweep.folder, sweep.runs, comparison)
-    return [load, compared_settings(comparison, sweep.points)]
+    return [load, compared_settings(comparison, sweep.points, sweep.context)]
 
 
 def _sweep_figure(plot: theme.FigureType[...], of_sweep: Read, **further: Any) -> CatalogueFigure:
@@ -300,7 +318,9 @@ def _headline_entry(plot: theme.FigureType[...], of_sweep: Read, *options: str) 
 def _read_by_region(sweep: Sweep) -> Sequence[Any]:
     """Read the latency by region, which is the only argument of the figures of regions."""
     runs = sweep.figure_runs
-    return [read_regions(_folder_of(sweep), at_lowest_load(runs) if has_rates(runs) else runs)]
+    if has_rates(runs):
+        runs = at_lowest_load(runs, sweep.context)
+    return [read_regions(_folder_of(sweep), runs)]
 
 
 def _read_transport_costs(sweep: Sweep) -> Sequence[Any]:
@@ -309,7 +329,7 @@ def _read_transport_costs(sweep: Sweep) -> Sequence[Any]:
 
 
 def _read_placement(sweep: Sweep) -> Sequence[Any]:
-    return read_shown_run(_folder_of(sweep), sweep.all_runs)
+    return read_shown_run(_folder_of(sweep), sweep.all_runs, sweep.context)
 
 
 # --- The figures --------------------------------------------------------------------------------
@@ -371,7 +391,9 @@ _ENTRIES = (
     CatalogueFigure(throughput.landscape),
     CatalogueFigure(throughput.throughput_by_workload, follows=_BARS),
     CatalogueFigure(tuning.readers, follows=_BARS),
-    CatalogueFigure(tuning.reads_and_writes, shown=tuning.with_fewest_clients, follows=_BARS),
+    CatalogueFigure(
+        tuning.reads_and_writes, shown=tuning.with_reads, is_at_lowest_load=True, follows=_BARS
+    ),
     CatalogueFigure(open_loop.latency_at_equal_load, shown=_open_loop_runs),
     CatalogueFigure(latency.delays, follows=_BARS),
     CatalogueFigure(throughput.throughput_by_clients),

@@ -24,6 +24,7 @@ from dashboards.figures.drawing.traces import measured_line
 from dashboards.figures.latency import delay_measure_for
 from dashboards.figures.offloading import in_order
 from dashboards.figures.style import theme
+from experiments.analysis import NO_SUITE
 from experiments.schema import (
     DOWNTIME,
     MEAN_LATENCY,
@@ -186,7 +187,8 @@ def _by_panel(design_points: pd.DataFrame) -> dict[DesignPanel, pd.DataFrame]:
 
 def _varies_only_hosts(points: pd.DataFrame) -> bool:
     """Return whether a panel's points differ only in design and host count."""
-    layout = place_settings(points, x="replicas", directions=())
+    # A suite could only change which values are printed, and not whether any is.
+    layout = place_settings(points, NO_SUITE, x="replicas", directions=())
     return not layout.printed and layout.is_x_numeric
 
 

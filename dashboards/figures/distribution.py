@@ -24,7 +24,15 @@ from dashboards.figures.drawing.highest_load import (
 from dashboards.figures.drawing.layout import AUTOMATIC, View
 from dashboards.figures.drawing.traces import step_line
 from dashboards.figures.style import theme
-from experiments.analysis import distribution, histogram, in_window, measured_window, waiting_at
+from experiments.analysis import (
+    NO_SUITE,
+    SweepContext,
+    distribution,
+    histogram,
+    in_window,
+    measured_window,
+    waiting_at,
+)
 from experiments.schema import Run, as_run
 
 FEW_REQUESTS = 10
@@ -67,10 +75,15 @@ def _cumulative_steps(buckets: pd.DataFrame) -> pd.DataFrame:
     applies_to=has_points,
 )
 def latency_cdf(
-    runs: pd.DataFrame, timeline: pd.DataFrame, latency: pd.DataFrame, view: View = AUTOMATIC
+    runs: pd.DataFrame,
+    timeline: pd.DataFrame,
+    latency: pd.DataFrame,
+    view: View = AUTOMATIC,
+    *,
+    context: SweepContext = NO_SUITE,
 ) -> go.Figure:
     """Plot the CDF and the CCDF of the latency at the highest load. All runs must be valid."""
-    layout = place_at_highest_load(runs, view)
+    layout = place_at_highest_load(runs, context, view)
     latency = latency[latency["run_id"].isin(layout.points["run_id"])]
     pairs = [
         [_share_lines(curve, _pool_repeats(curve, timeline, latency)) for curve in panel.curves]

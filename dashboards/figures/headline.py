@@ -22,13 +22,14 @@ from experiments.analysis import (
     IS_HIGHEST,
     IS_REFERENCE,
     LOADS,
+    NO_SUITE,
     PROTOCOL,
     REGION,
+    Baseline,
     Cell,
-    OperatingPoint,
     Question,
+    SweepContext,
     as_read,
-    p99_limit_ms,
     with_roles,
 )
 from experiments.errors import InputError
@@ -41,10 +42,8 @@ from experiments.schema import (
     THROUGHPUT,
     as_asked,
     at_rates,
-    baseline_name,
     has_peaks,
     has_rates,
-    named_by_suite,
     points_in,
     with_variants,
 )
@@ -75,19 +74,21 @@ def throughput(
     points: pd.DataFrame | None = None,
     view: View = AUTOMATIC,
     subject: str = "",
+    *,
+    context: SweepContext = NO_SUITE,
 ) -> go.Figure:
     """Plot the throughput of `points` or, without them, of the curves of a comparison."""
     if points is None:
         assert comparison, "there must be a comparison or points"
         points = pd.concat([curve.rows for curve in comparison.curves], ignore_index=True)
-    question = Question.of(points, subject)
-    points = with_roles(points, question)
-    if not _shows_rows(points, question, view):
-        return _draw(throughput.title, place(points, question, view), question, THROUGHPUT)
-    layout = _place_rows(as_read(points[points[IS_HIGHEST]]), question, view)
-    if both_limits := both_limits_phrase(points):
+    question = Question.of(points, context, subject)
+    points = with_roles(points, question, context)
+    if not _shows_rows(points, question, context, view):
+        return _draw(throughput.title, place(points, question, context, view), question, THROUGHPUT)
+    layout = _place_rows(as_read(points[points[IS_HIGHEST]]), question, context, view)
+    if both_limits := both_limits_phrase(context):
         return _draw(throughput.title, replace(layout, tuning=both_limits), question, THROUGHPUT)
-    limit_ms = p99_limit_ms(points)
+    limit_ms = context.operating_point(points).p99_limit_ms
     title = f"Throughput at {limit_phrase(limit_ms)}" if limit_ms else "Peak throughput"
     return _draw(title, layout, question, THROUGHPUT)
 
@@ -97,25 +98,33 @@ def throughput(
     "The time that a client waited for its reply, including all queueing. Lower is better.",
     caption="Latency vs. the swept setting.",
 )
-def latency(points: pd.DataFrame, view: View = AUTOMATIC, subject: str = "") -> go.Figure:
+def latency(
+    points: pd.DataFrame,
+    view: View = AUTOMATIC,
+    subject: str = "",
+    *,
+    context: SweepContext = NO_SUITE,
+) -> go.Figure:
     """Plot the median latency and a further percentile, for each region if the points have one.
 
     A percentile that the view or the suite's `measure` has chosen is drawn with its interval.
     """
     offered = PERCENTILE_COLUMNS if REGION in points else LATENCIES
-    question, named = Question.of(points, subject), named_by_suite(points)
-    of_suite = (name for name, column in offered.items() if column == named.measure != MEDIAN)
-    percentile = view.percentile or next(of_suite, named.percentile)
+    question, suite = Question.of(points, context, subject), context.suite
+    of_suite = (name for name, column in offered.items() if column == suite.measure != MEDIAN)
+    percentile = view.percentile or next(of_suite, suite.percentile)
     if percentile not in offered:
         raise InputError(f"percentile {percentile!r}: {one_of(percentile, offered)}")
     further = {} if offered[percentile] == MEDIAN else {percentile: offered[percentile]}
     is_chosen = bool(view.percentile) or offered[percentile] == question.measure
     if is_chosen:
         points = _with_shown_interval(points, offered[percentile])
-    layout = _place_at_equal_load(with_roles(points, question), question, view)
+    layout = _place_at_equal_load(with_roles(points, question, context), question, context, view)
     x = ThroughputAxis(layout) if is_against_throughput(layout) else None
     title = _with_load(latency.title, layout)
-    if x and p99_limit_ms(points) and offered[percentile] == P99:  # The limit is about the p99.
+    if (
+        x and context.operating_point(points).p99_limit_ms and offered[percentile] == P99
+    ):  # The limit is about the p99.
         return measure_panels(title, layout, question.subject, P99, {"median": MEDIAN}, against=x)
     return measure_panels(
         title, layout, question.subject, MEDIAN, further, against=x, has_intervals=is_chosen
@@ -127,15 +136,20 @@ def latency(points: pd.DataFrame, view: View = AUTOMATIC, subject: str = "") -> 
     "Each protocol's latency at the same request rate. Lower is better.",
 )
 def latency_at_rate(
-    points: pd.DataFrame, view: View = AUTOMATIC, subject: str = "", measure: str = ""
+    points: pd.DataFrame,
+    view: View = AUTOMATIC,
+    subject: str = "",
+    measure: str = "",
+    *,
+    context: SweepContext = NO_SUITE,
 ) -> go.Figure:
     """Plot a latency `measure` at the chosen rate, or else at the reference rate."""
-    measure = measure or PERCENTILE_COLUMNS[named_by_suite(points).percentile]
+    measure = measure or PERCENTILE_COLUMNS[context.suite.percentile]
     if measure not in LATENCY_MEASURES:
         raise InputError(f"measure {measure!r}: {one_of(measure, LATENCY_MEASURES)}")
-    question = Question.of(points, subject)
-    points = with_roles(_with_shown_interval(points, measure), question)
-    layout = _place_references(points, question, view)
+    question = Question.of(points, context, subject)
+    points = with_roles(_with_shown_interval(points, measure), question, context)
+    layout = _place_references(points, question, context, view)
     return _draw(_with_load(measure_heading(measure), layout), layout, question, measure)
 
 
@@ -144,10 +158,16 @@ def latency_at_rate(
     "The longest time that any client waited for a reply. Lower is better.",
     caption="Downtime: the longest time that any client waited for a reply. {faults}",
 )
-def longest_wait(points: pd.DataFrame, view: View = AUTOMATIC, subject: str = "") -> go.Figure:
+def longest_wait(
+    points: pd.DataFrame,
+    view: View = AUTOMATIC,
+    subject: str = "",
+    *,
+    context: SweepContext = NO_SUITE,
+) -> go.Figure:
     """Plot the downtime that clients observe."""
-    question = Question.of(points, subject)
-    return _draw(longest_wait.title, place(points, question, view), question, DOWNTIME)
+    question = Question.of(points, context, subject)
+    return _draw(longest_wait.title, place(points, question, context, view), question, DOWNTIME)
 
 
 @theme.plot(
@@ -159,24 +179,28 @@ def request_cost(
     view: View = AUTOMATIC,
     subject: str = "",
     measure: str = "",
+    *,
+    context: SweepContext = NO_SUITE,
 ) -> go.Figure:
     """Plot a cost `measure`: by default the suite's, or else `bytes_per_request`."""
-    of_suite = named_by_suite(points).measure
+    of_suite = context.suite.measure
     measure = measure or (of_suite if of_suite in COSTS else "bytes_per_request")
     if measure not in COSTS:
         raise InputError(f"measure {measure!r}: {one_of(measure, COSTS)}")
-    question = Question.of(points, subject)
-    points = with_roles(points, question)
+    question = Question.of(points, context, subject)
+    points = with_roles(points, question, context)
     title = MEASURES[measure].label
     if MEASURES[measure].needs_equal_load(has_rates=has_rates(points)):
-        is_at_rate = OperatingPoint.of(points).rate_rps
-        layout = (_place_references if is_at_rate else _place_at_equal_load)(points, question, view)
+        is_at_rate = context.operating_point(points).rate_rps
+        layout = (_place_references if is_at_rate else _place_at_equal_load)(
+            points, question, context, view
+        )
         title = _with_load(title, layout)
-    elif _shows_rows(points, question, view):
-        layout = _place_rows(points[points[IS_HIGHEST]], question, view)
+    elif _shows_rows(points, question, context, view):
+        layout = _place_rows(points[points[IS_HIGHEST]], question, context, view)
         title += " at the peak"
     else:
-        layout = place(points, question, view)
+        layout = place(points, question, context, view)
     return _draw(title, layout, question, measure)
 
 
@@ -189,18 +213,17 @@ def _with_shown_interval(points: pd.DataFrame, measure: str) -> pd.DataFrame:
 
 def _with_load(title: str, layout: Layout) -> str:
     """Add the load to a title, if all points share it or each sweep has its own reference rate."""
-    if rates := _rates_by_sweep(layout.points):
+    if rates := _rates_by_sweep(layout.points, layout.context.baseline):
         return f"{title} at {rates[1]} (baseline: {rates[0]})"
     load, *other_loads = {load_phrase(point) for point in points_in(layout.points)}
     return title if other_loads else f"{title} at {load}"
 
 
-def _rates_by_sweep(points: pd.DataFrame) -> tuple[str, str] | None:
+def _rates_by_sweep(points: pd.DataFrame, baseline: Baseline) -> tuple[str, str] | None:
     """Return the baseline's rate and the sweep's, if each has only one after its peak searches."""
-    baseline = baseline_name(points)
-    if not (baseline and points["tuned"].all() and points[_RATE].all()):
+    if not (baseline.name and points["tuned"].all() and points[_RATE].all()):
         return None
-    is_baseline = points[FOLDER] == baseline
+    is_baseline = points[FOLDER] == baseline.name
     before, after = (
         {load_phrase(point) for point in points_in(points[is_side])}
         for is_side in (is_baseline, ~is_baseline)
@@ -222,48 +245,59 @@ def is_against_throughput(layout: Layout) -> bool:
     return is_along_load and layout.is_x_numeric and layout.has_lines and not layout.view.x
 
 
-def has_whole_curves(points: pd.DataFrame, question: Question) -> bool:
+def has_whole_curves(points: pd.DataFrame, question: Question, context: SweepContext) -> bool:
     """Return whether `load = "auto"` has measured several rates, and only the protocol varies."""
-    if not has_rates(points) or _own_subjects(points, question) or REGION in points:
+    if not has_rates(points) or _own_subjects(question, context.baseline) or REGION in points:
         return False
     return _most_loads(as_asked(with_variants(at_rates(points))), question) > 1
 
 
-def _own_subjects(points: pd.DataFrame, question: Question) -> list[str]:
+def _own_subjects(question: Question, baseline: Baseline) -> list[str]:
     """Return the varied settings, except for the folder if a baseline is overlaid."""
-    return [key for key in question.varied if key != FOLDER or not baseline_name(points)]
+    return [key for key in question.varied if key != FOLDER or not baseline.name]
 
 
-def _shows_rows(points: pd.DataFrame, question: Question, view: View) -> bool:
+def _shows_rows(
+    points: pd.DataFrame, question: Question, context: SweepContext, view: View
+) -> bool:
     """Return whether a figure has a point per table row, because searches chose the loads."""
     asks_for_loads = not {view.x, view.rows, view.columns, *view.where}.isdisjoint(LOADS)
     if asks_for_loads or question.has_common_loads or not has_peaks(points):
         return False
-    return has_rates(points) or bool(_own_subjects(points, question))
+    return has_rates(points) or bool(_own_subjects(question, context.baseline))
 
 
-def _place_rows(points: pd.DataFrame, question: Question, view: View) -> Layout:
+def _place_rows(
+    points: pd.DataFrame, question: Question, context: SweepContext, view: View
+) -> Layout:
     """Return the layout of one point per table row. The figure's title says which."""
-    return replace(place(points.assign(peak_role=""), question, view), tuning="")
+    return replace(place(points.assign(peak_role=""), question, context, view), tuning="")
 
 
-def _place_at_equal_load(points: pd.DataFrame, question: Question, view: View) -> Layout:
-    if has_whole_curves(points, question) or not _shows_rows(points, question, view):
-        return place(at_rates(points) if has_rates(points) else points, question, view)
-    return _place_references(points, question, view)
+def _place_at_equal_load(
+    points: pd.DataFrame, question: Question, context: SweepContext, view: View
+) -> Layout:
+    has_curves = has_whole_curves(points, question, context)
+    if has_curves or not _shows_rows(points, question, context, view):
+        return place(at_rates(points) if has_rates(points) else points, question, context, view)
+    return _place_references(points, question, context, view)
 
 
-def _place_references(points: pd.DataFrame, question: Question, view: View) -> Layout:
+def _place_references(
+    points: pd.DataFrame, question: Question, context: SweepContext, view: View
+) -> Layout:
     references = points[points[IS_REFERENCE]]
-    if OperatingPoint.of(points).rate_rps:
+    if context.operating_point(points).rate_rps:
         references = as_read(references)
-    layout = _place_rows(references, question, view)
+    layout = _place_rows(references, question, context, view)
     if references["clients"].nunique() == 1 or has_rates(points):
         return layout
     return replace(layout, tuning=AT_PEAKS if references[IS_HIGHEST].all() else AT_LOWEST_LOADS)
 
 
-def place(points: pd.DataFrame, question: Question, view: View = AUTOMATIC) -> Layout:
+def place(
+    points: pd.DataFrame, question: Question, context: SweepContext, view: View = AUTOMATIC
+) -> Layout:
     """Return the layout of a first screen, as far as the view leaves the choices open.
 
     The x axis has the subject, or the load if that has more values. If the points are split by
@@ -275,7 +309,7 @@ def place(points: pd.DataFrame, question: Question, view: View = AUTOMATIC) -> L
     counts = {key: asked[key].nunique() for key in question.varied}
     counts[question.load] = _most_loads(asked, question)
     keys = dict.fromkeys([question.subject, *question.varied, question.load])
-    has_baseline = bool(baseline_name(points))
+    has_baseline = bool(context.baseline.name)
     if has_baseline:
         keys.pop(FOLDER, None)  # `place_settings` overlays the two sweeps.
     free = [key for key in keys if counts.get(key, 0) > 1 and key not in chosen]
@@ -294,14 +328,14 @@ def place(points: pd.DataFrame, question: Question, view: View = AUTOMATIC) -> L
         fits = counts[question.subject] <= _SUBJECT_PANELS_MAX
         view = replace(view, columns=question.subject if fits else "")
     # Two reference rates are no setting of the sweeps, and neither are the rates within a limit.
-    is_result = _rates_by_sweep(points) or _are_within_limit(points)
+    is_result = _rates_by_sweep(points, context.baseline) or _are_within_limit(points, context)
     pooled = [_RATE] if is_result and _RATE not in (x, *chosen) else []
-    return place_settings(points, view, x=x, in_legend=in_legend, pooled=pooled)
+    return place_settings(points, context, view, x=x, in_legend=in_legend, pooled=pooled)
 
 
-def _are_within_limit(points: pd.DataFrame) -> bool:
+def _are_within_limit(points: pd.DataFrame, context: SweepContext) -> bool:
     are_highest = IS_HIGHEST in points and points[IS_HIGHEST].all()
-    has_limit = (OperatingPoint.chosen_for(points) or named_by_suite(points)).p99_limit_ms
+    has_limit = (context.chosen_point or context.suite).p99_limit_ms
     return bool(are_highest and has_limit and points["tuned"].all())
 
 

@@ -20,6 +20,7 @@ from dashboards.figures.style import theme
 from experiments.analysis import (
     RESOURCE_OF_USAGE,
     Estimate,
+    SweepContext,
     follow_leader,
     lead_shares,
     letters,
@@ -178,9 +179,9 @@ def host_usage(load: HostLoad, settings: str = "") -> go.Figure:
     )
 
 
-def compared_settings(comparison: ProtocolPair, points: pd.DataFrame) -> str:
+def compared_settings(comparison: ProtocolPair, points: pd.DataFrame, context: SweepContext) -> str:
     """Return the values that the two compared points have of each setting that varies."""
-    layout = place_settings(points, x="", directions=[])
+    layout = place_settings(points, context, x="", directions=[])
     pair = comparison.slower, comparison.faster
     phrases = []
     for key in (*layout.in_legend, *(each.setting for each in layout.printed)):

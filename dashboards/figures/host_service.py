@@ -19,7 +19,7 @@ from dashboards.figures.drawing.highest_load import (
 from dashboards.figures.drawing.horizontal_bars import end_labels
 from dashboards.figures.drawing.layout import AUTOMATIC, Panel, View
 from dashboards.figures.style import theme
-from experiments.analysis import StoredTable, measured_window, medians
+from experiments.analysis import NO_SUITE, StoredTable, SweepContext, measured_window, medians
 from experiments.analysis import service_by_host as service_of_run
 from experiments.errors import InputError
 from experiments.schema import DOWNTIME, points_in, runs_in
@@ -41,10 +41,14 @@ def has_unequal_hosts(points: pd.DataFrame) -> bool:
     applies_to=has_unequal_hosts,
 )
 def service_by_host(
-    runs: pd.DataFrame, counters: pd.DataFrame | StoredTable, view: View = AUTOMATIC
+    runs: pd.DataFrame,
+    counters: pd.DataFrame | StoredTable,
+    view: View = AUTOMATIC,
+    *,
+    context: SweepContext = NO_SUITE,
 ) -> go.Figure:
     """Plot each serving host's throughput and latency at the highest client count."""
-    layout = place_at_highest_load(runs, view, ["clients"])
+    layout = place_at_highest_load(runs, context, view, ["clients"])
     served = StoredTable.of(counters).analysed(served_by_run, layout.points)
     if served.empty:
         raise InputError("figure 'service_by_host': these runs have no per-host client metrics")

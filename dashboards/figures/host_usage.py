@@ -36,8 +36,10 @@ from dashboards.figures.drawing.layout import AUTOMATIC, Panel, View
 from dashboards.figures.style import theme
 from experiments.analysis import (
     CLIENTS,
+    NO_SUITE,
     CoreKind,
     StoredTable,
+    SweepContext,
     actor_usage_by_run,
     capacities_by_host,
     cores_by_kind,
@@ -105,6 +107,8 @@ def usage_of_hosts(
     counters: pd.DataFrame | StoredTable,
     view: View = AUTOMATIC,
     scale: str = UTILIZATION,
+    *,
+    context: SweepContext = NO_SUITE,
 ) -> go.Figure:
     """Plot each host at the highest load, or in the run nearest to a chosen operating point.
 
@@ -113,9 +117,9 @@ def usage_of_hosts(
     if scale not in _SCALES:
         raise InputError(f"scale {scale!r}: {one_of(scale, _SCALES)}")
     if (nearest := nearest_runs(runs)) is None:
-        layout = place_at_highest_load(runs, view)
+        layout = place_at_highest_load(runs, context, view)
     else:
-        layout = place_at_own_rates(nearest, view)
+        layout = place_at_own_rates(nearest, context, view)
     runs = runs[runs["run_id"].isin(layout.points["run_id"])]
     used = StoredTable.of(counters).analysed(_usage_by_role, runs)
     # Clients load a link that they share, but are no part of a request's cost.

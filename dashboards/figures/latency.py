@@ -35,7 +35,9 @@ from dashboards.figures.style import theme
 from dashboards.figures.time_series.partitions import has_partitions
 from experiments.analysis import (
     LOADS,
+    NO_SUITE,
     TIE_SHARE,
+    SweepContext,
     Verdict,
     compare,
     leading,
@@ -69,13 +71,15 @@ from experiments.text import PLACES, format_significant, measure_text, only_slow
     caption="Latency percentiles vs. client count.",
     applies_to=has_closed_loads,
 )
-def latency_by_clients(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
+def latency_by_clients(
+    points: pd.DataFrame, view: View = AUTOMATIC, *, context: SweepContext = NO_SUITE
+) -> go.Figure:
     """Plot the latency vs. clients, with a column for each percentile or the chosen one."""
     if view.percentile:
-        layout = place_settings(points, view, x="clients")
+        layout = place_settings(points, context, view, x="clients")
         measures = [Shown(replace(latency_axis(view.percentile), is_log=True))]
     else:
-        layout = place_settings(points, view, x="clients", directions=["rows"])
+        layout = place_settings(points, context, view, x="clients", directions=["rows"])
         measures = [
             Shown(Axis.of(measure, "Latency (ms)", is_log=True), name)
             for name, measure in PERCENTILE_COLUMNS.items()
@@ -106,7 +110,11 @@ def _has_several_loads(points: pd.DataFrame) -> bool:
     applies_to=_has_several_loads,
 )
 def latency_by_throughput(
-    points: pd.DataFrame, percentile: str = "p99", view: View = AUTOMATIC
+    points: pd.DataFrame,
+    percentile: str = "p99",
+    view: View = AUTOMATIC,
+    *,
+    context: SweepContext = NO_SUITE,
 ) -> go.Figure:
     """Plot the median latency and another `percentile` vs. throughput.
 
@@ -115,7 +123,9 @@ def latency_by_throughput(
     percentile = view.percentile or percentile
     further = latency_axis(percentile).column
     percentiles = list(dict.fromkeys([_KNEE_PERCENTILE, percentile]))  # They may be the same.
-    layout = place_settings(points, replace(view, percentile=percentile), x=usual_load(points))
+    layout = place_settings(
+        points, context, replace(view, percentile=percentile), x=usual_load(points)
+    )
     has_knees = layout.x in LOADS and layout.is_x_numeric
     meanings = {
         percentile: f"Small markers on dotted lines show the {percentile} latency.",
@@ -192,12 +202,14 @@ def _look(percentile: str) -> dict[str, Any]:
     caption="Mean unloaded latency by host count and phase 2b recipients. Percentages are "
     "relative to JPaxos.",
 )
-def latency_without_load(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
+def latency_without_load(
+    points: pd.DataFrame, view: View = AUTOMATIC, *, context: SweepContext = NO_SUITE
+) -> go.Figure:
     """Plot the mean latency by n and `accept_to`. Each protocol has one point per combination."""
     numbers = list(
         map(_unloaded_label, points[MEAN_LATENCY], relative_to_jpaxos(points), strict=True)
     )
-    layout = place_settings(points.assign(number=numbers), view, x="replicas")
+    layout = place_settings(points.assign(number=numbers), context, view, x="replicas")
     figure = bars(latency_without_load.title, layout, [Shown(Axis.of(MEAN_LATENCY))])
     return figure.update_layout(legend_title={"text": "% relative to JPaxos", "font": {"size": 13}})
 
@@ -261,15 +273,17 @@ def _has_few_delays(points: pd.DataFrame) -> bool:
     caption="{delays}.",
     applies_to=_has_few_delays,
 )
-def delays(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
+def delays(
+    points: pd.DataFrame, view: View = AUTOMATIC, *, context: SweepContext = NO_SUITE
+) -> go.Figure:
     """Plot a bar per point. Fault-free points are dropped if they would displace others."""
     schedules = points["faults"][view.is_shown(points)]
     has_one_measure = len(delay_measures(schedules)) == 1
     directions: list[Direction] = ["columns", "rows"] if has_one_measure else ["columns"]
-    layout = place_settings(points, view, directions=directions)
+    layout = place_settings(points, context, view, directions=directions)
     if faults := sorted(set(schedules) - {""}):
         only_faults = replace(view, where={"faults": faults, **view.where})
-        of_faults = place_settings(points, only_faults, directions=directions)
+        of_faults = place_settings(points, context, only_faults, directions=directions)
         has_faults = layout.points["faults"] != ""
         if has_faults.all() or has_faults.sum() < len(of_faults.points):
             layout = of_faults
@@ -302,7 +316,9 @@ def has_trials(points: pd.DataFrame) -> bool:
     caption="Failover time CDF, over {trials} per line. {faults}",
     applies_to=has_trials,
 )
-def waits_after_faults(trials: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
+def waits_after_faults(
+    trials: pd.DataFrame, view: View = AUTOMATIC, *, context: SweepContext = NO_SUITE
+) -> go.Figure:
     """Plot the distributions of election time and downtime over runs.
 
     `trials` are all runs with faults, including those that failed.
@@ -313,7 +329,7 @@ def waits_after_faults(trials: pd.DataFrame, view: View = AUTOMATIC) -> go.Figur
     measures = [key for key in _FAILOVER_TIMES if trials[key].notna().any()]
     # Runs without faults are not among the trials, so the faults are printed even if all are equal.
     view = replace(view, where={"faults": trials["faults"].unique(), **view.where})
-    layout = place_settings(trials, view, x="", directions=["rows"])
+    layout = place_settings(trials, context, view, x="", directions=["rows"])
     share_axis = {"title": {"text": "Trials (cumulative %)"}, "tickformat": ".0%"}
     times = {
         key: [panel.points[key].dropna().to_numpy(float) for panel in layout.panels]
@@ -380,7 +396,7 @@ def has_map(points: pd.DataFrame) -> bool:
 def latency_by_region(regions: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     """Plot the latency by region. `regions` comes from `analysis.regions.latency_by_region`."""
     regions = regions.assign(group=group_names(regions["region"].map(place_name)))
-    layout = place_settings(regions.set_index("run"), view, x="", directions=["rows"])
+    layout = place_settings(regions.set_index("run"), NO_SUITE, view, x="", directions=["rows"])
     x_axis = theme.categories(layout.points["group"])
     y = Axis("latency_ms_p99", "Latency (ms)", theme.PLAIN_TICKS, is_log=bool(view.log_y))
     highest = [panel.points[y.column].dropna().to_numpy(float) for panel in layout.panels]
@@ -439,7 +455,7 @@ def latency_map(regions: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     if varies(regions["replicas"]):
         hosts = regions["replicas"][view.is_shown(regions)].max()
         view = replace(view, where={**view.where, "replicas": hosts})
-    layout = place_settings(regions, view, x="", directions=[])
+    layout = place_settings(regions, NO_SUITE, view, x="", directions=[])
     labels = {}
     colours = []
     winners = []

@@ -19,7 +19,9 @@ from dashboards.figures.drawing.layout import AUTOMATIC, View, place_settings
 from dashboards.figures.drawing.traces import measured_line
 from dashboards.figures.style import theme
 from experiments.analysis import (
+    NO_SUITE,
     Estimate,
+    SweepContext,
     is_lower_bound,
     measured_window,
     percentiles_ms,
@@ -52,6 +54,8 @@ def latency_under_load(
     latency: pd.DataFrame,
     percentile: str = DEFAULT_PERCENTILE,
     view: View = AUTOMATIC,
+    *,
+    context: SweepContext = NO_SUITE,
 ) -> go.Figure:
     """Plot p50, p90 or p99 of the latency vs. throughput, with a line for each curve.
 
@@ -65,7 +69,9 @@ def latency_under_load(
         points = points_with(runs.assign(**{_P90: percentile_of_runs(runs, latency, 90.0)}), _P90)
     else:  # This saves going through the histograms of all runs.
         points = points_with(runs.assign(**{_P90: math.nan}), _P90)
-    layout = place_settings(points, replace(view, percentile=percentile), x=usual_load(points))
+    layout = place_settings(
+        points, context, replace(view, percentile=percentile), x=usual_load(points)
+    )
     return lines(
         f"{latency_under_load.title}, {percentile}",
         layout,

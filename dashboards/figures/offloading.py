@@ -22,7 +22,16 @@ from dashboards.figures.drawing.hover import hover_text
 from dashboards.figures.drawing.layout import Layout, View, place_settings
 from dashboards.figures.drawing.traces import CELLS_AXIS, heat_map
 from dashboards.figures.style import theme
-from experiments.analysis import KEYS, Ratio, Variation, Verdict, best_of, speedup
+from experiments.analysis import (
+    KEYS,
+    NO_SUITE,
+    Ratio,
+    SweepContext,
+    Variation,
+    Verdict,
+    best_of,
+    speedup,
+)
 from experiments.schema import (
     THROUGHPUT,
     Point,
@@ -135,7 +144,7 @@ def _peak(curve: Mapping[Hashable, Point]) -> tuple[Hashable, Point]:
     return next(name for name, point in curve.items() if point is best), best
 
 
-def low_load_layout(points: pd.DataFrame) -> Layout:
+def low_load_layout(points: pd.DataFrame, context: SweepContext) -> Layout:
     """Return the layout of the bars of the latency, which have only one panel."""
     fewest_clients = points[points["clients"] == points["clients"].min()]
     first = fewest_clients.sort_values(_CELL_SETTINGS).iloc[0]
@@ -146,15 +155,16 @@ def low_load_layout(points: pd.DataFrame) -> Layout:
     tuned = fewest_clients["tuned"].str.removeprefix("clients").str.lstrip()
     return place_settings(
         fewest_clients.assign(peak_role="", tuned=tuned),
+        context,
         View(where=where),
         x="replicas",
         directions=[],
     )
 
 
-def low_load_points(points: pd.DataFrame) -> pd.DataFrame:
+def low_load_points(points: pd.DataFrame, context: SweepContext) -> pd.DataFrame:
     """Return the points of the bars: with the fewest clients, and the smallest other settings."""
-    return low_load_layout(points).points
+    return low_load_layout(points, context).points
 
 
 def network_name(mbit_s: float) -> str:
@@ -200,13 +210,13 @@ def in_order(protocols: Iterable[str]) -> list[str]:
     "{low_load} (bars).",
     applies_to=_has_offloading_at_peaks,
 )
-def relief(points: pd.DataFrame) -> go.Figure:
+def relief(points: pd.DataFrame, *, context: SweepContext = NO_SUITE) -> go.Figure:
     """Plot the speedups as heat maps by protocol and network, and the latency without load."""
     all_speedups = speedups(points)
     protocols = in_order(all_speedups["protocol"])
     networks = sorted(all_speedups[_NETWORK].unique())
     latency_row = len(protocols) + 1
-    idle = low_load_layout(points)
+    idle = low_load_layout(points, context)
     idle_settings = "; ".join(each.text for each in idle.printed)
     figure = _empty_grid(relief.title, protocols, networks, idle_settings)
     for row, protocol in enumerate(protocols, 1):

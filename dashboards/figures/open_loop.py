@@ -16,7 +16,7 @@ from dashboards.figures.drawing.hover import hover_text
 from dashboards.figures.drawing.layout import AUTOMATIC, View, place_settings
 from dashboards.figures.drawing.traces import measured_line
 from dashboards.figures.style import theme
-from experiments.analysis import sustained_load
+from experiments.analysis import NO_SUITE, SweepContext, sustained_load
 from experiments.schema import Point, cell
 from experiments.text import format_significant, format_three_digits
 
@@ -59,10 +59,12 @@ LOAD_PANELS = {
     "it was sent (service time).",
     applies_to=has_offered_loads,
 )
-def latency_at_equal_load(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
+def latency_at_equal_load(
+    points: pd.DataFrame, view: View = AUTOMATIC, *, context: SweepContext = NO_SUITE
+) -> go.Figure:
     """Plot the latency and service time of open-loop points vs. offered load."""
     rate = "arrival_rate_rps"
-    layout = place_settings(open_loop_points(points), view, x=rate, directions=["rows"])
+    layout = place_settings(open_loop_points(points), context, view, x=rate, directions=["rows"])
     measures = [
         Shown(Axis.of(measure, "Latency (ms)", is_log=True), label)
         for measure, label in LOAD_PANELS.items()

@@ -12,7 +12,7 @@ from dashboards.figures.drawing.grid import facts_of, with_printed_values
 from dashboards.figures.drawing.node_boxes import KEY_PIXELS, draw_nodes, has_link_load
 from dashboards.figures.style import theme
 from dashboards.figures.style.setting_labels import point_title, repeat_name
-from experiments.analysis import Question, aggregate_repeats
+from experiments.analysis import Question, SweepContext, aggregate_repeats
 from experiments.errors import InputError
 from experiments.schema import THROUGHPUT, as_run, is_valid
 from experiments.storage import PlacedNode, Placement, has_placement, measurements_of, to_placement
@@ -70,12 +70,12 @@ def shown_run(runs: pd.DataFrame) -> pd.DataFrame:
     return placed.sort_values(["nodes", "replicas", THROUGHPUT], ascending=False).head(1)
 
 
-def read_shown_run(folder: Path, runs: pd.DataFrame) -> Sequence[Any]:
+def read_shown_run(folder: Path, runs: pd.DataFrame, context: SweepContext) -> Sequence[Any]:
     """Read the arguments of `placement`, for the `shown_run`. Raise InputError without one."""
     shown = shown_run(runs)
     if shown.empty:
         raise InputError(_NO_PLACEMENT)
-    question = Question.of(aggregate_repeats(runs))
+    question = Question.of(aggregate_repeats(runs), context)
     return [shown.iloc[0], measurements_of("placement", folder, shown), question]
 
 

@@ -20,6 +20,7 @@ from experiments.analysis import (
     AT_LEAST,
     AT_MOST,
     INCONCLUSIVE,
+    NO_SUITE,
     TIE,
     TIE_SHARE,
     WARNED,
@@ -28,6 +29,7 @@ from experiments.analysis import (
     Ratio,
     RatioMap,
     Row,
+    SweepContext,
     Values,
     Verdict,
 )
@@ -75,9 +77,11 @@ _CELL_WIDTH_EM = 4.3
     "settings. Higher is better. A stronger colour is a larger difference.",
     caption="Throughput ratio for each combination of two settings. Higher is better.",
 )
-def gain_map(points: pd.DataFrame, subject: str = "") -> go.Figure:
+def gain_map(
+    points: pd.DataFrame, subject: str = "", *, context: SweepContext = NO_SUITE
+) -> go.Figure:
     """Plot the throughput ratio over two settings, with the `subject` on the x axis."""
-    return _Drawing(_map_of(points, subject, "gain_map"), THROUGHPUT).figure()
+    return _Drawing(_map_of(points, context, subject, "gain_map"), THROUGHPUT).figure()
 
 
 @theme.plot(
@@ -86,9 +90,11 @@ def gain_map(points: pd.DataFrame, subject: str = "") -> go.Figure:
     "settings and load. Lower is better. A stronger colour is a larger difference.",
     caption="Median latency ratio for each combination of two settings. Lower is better.",
 )
-def price_map(points: pd.DataFrame, subject: str = "") -> go.Figure:
+def price_map(
+    points: pd.DataFrame, subject: str = "", *, context: SweepContext = NO_SUITE
+) -> go.Figure:
     """Plot the median latency ratio over two settings, with the `subject` on the x axis."""
-    return _Drawing(_map_of(points, subject, "price_map"), MEDIAN).figure()
+    return _Drawing(_map_of(points, context, subject, "price_map"), MEDIAN).figure()
 
 
 MAPS = (gain_map, price_map)
@@ -105,8 +111,9 @@ def with_selection(figure: go.Figure, selected: int) -> go.Figure:
     return framed
 
 
-def _map_of(points: pd.DataFrame, subject: str, name: str) -> RatioMap:
-    ratio_map = RatioMap.of(ComparisonTable(points, Question.of(points, subject, THROUGHPUT)))
+def _map_of(points: pd.DataFrame, context: SweepContext, subject: str, name: str) -> RatioMap:
+    question = Question.of(points, context, subject, THROUGHPUT)
+    ratio_map = RatioMap.of(ComparisonTable(points, question, context))
     if ratio_map is None:
         needs = "several protocols and exactly two other varied settings, neither of them the load"
         raise InputError(f"figure {name!r}: needs {needs}")
@@ -147,6 +154,7 @@ class _Drawing:
         layout = Layout(
             x=self._map.x, rows="", columns="", printed=(), panels=(), x_labels=(),
             points=self._map.table.points, is_x_numeric=False, tuning="", view=AUTOMATIC,
+            context=self._map.table.context,
         )  # fmt: skip
         figure = draw_grid(
             figure_text(title),

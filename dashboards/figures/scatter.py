@@ -17,7 +17,7 @@ from dashboards.figures.drawing.facets import Shown, lines, setting_axis
 from dashboards.figures.drawing.layout import AUTOMATIC, View, place_settings
 from dashboards.figures.drawing.view import such_as
 from dashboards.figures.style import theme
-from experiments.analysis import SETTINGS
+from experiments.analysis import NO_SUITE, SETTINGS, SweepContext
 from experiments.errors import InputError
 from experiments.schema import MEASURES, THROUGHPUT
 from experiments.suite import RunConfig, one_of
@@ -34,14 +34,20 @@ NUMBERS = tuple(dict.fromkeys([*_USUAL, *_NUMERIC]))
 
 @theme.plot("Custom", "Each marker is one combination of settings.")
 def scatter_plot(
-    points: pd.DataFrame, x: Axis, y: Axis, *, along: str = "clients", facet: str = ""
+    points: pd.DataFrame,
+    x: Axis,
+    y: Axis,
+    *,
+    along: str = "clients",
+    facet: str = "",
+    context: SweepContext = NO_SUITE,
 ) -> go.Figure:
     """Plot `y` vs. `x`, with one line per curve.
 
     `points` is a nonempty result of `points.aggregate_repeats`. Lines connect them in the order
     of `along`. With `facet`, each value of that setting has its own column of panels.
     """
-    layout = place_settings(points, View(columns=facet), x=along)
+    layout = place_settings(points, context, View(columns=facet), x=along)
     return lines(f"{y.name} vs. {x.name}", layout, [Shown(y)], x=x)
 
 
@@ -54,6 +60,7 @@ def custom(
     facet: str = "",
     *,
     view: View = AUTOMATIC,
+    context: SweepContext = NO_SUITE,
 ) -> go.Figure:
     """Plot a measure or a numeric setting `y` vs. a measure or a setting `x`.
 
@@ -63,7 +70,9 @@ def custom(
     is_against_measure = x == LATENCY or x in MEASURES
     along = view.x if is_against_measure else view.x or x
     columns = view.columns or ("" if facet == along else facet)
-    layout = place_settings(points, replace(view, x=along, columns=columns, percentile=percentile))
+    layout = place_settings(
+        points, context, replace(view, x=along, columns=columns, percentile=percentile)
+    )
     x_axis = axis_of(x, percentile) if is_against_measure else setting_axis(layout)
     y_axis = axis_of(y, percentile)
     return lines(f"{y_axis.name} vs. {x_axis.name}", layout, [Shown(y_axis)], x=x_axis)

@@ -15,7 +15,7 @@ from dashboards.figures.drawing.guides import legend_entry
 from dashboards.figures.drawing.layout import AUTOMATIC, Layout, View, place_settings
 from dashboards.figures.drawing.traces import measured_line
 from dashboards.figures.style import theme
-from experiments.analysis import ENDS, swept_settings
+from experiments.analysis import ENDS, NO_SUITE, SweepContext, swept_settings
 from experiments.schema import (
     AT,
     THROUGHPUT,
@@ -38,9 +38,11 @@ _MEASURES = (Shown(Axis.of(THROUGHPUT)),)
     caption="Throughput vs. client count.",
     applies_to=has_closed_loads,
 )
-def throughput_by_clients(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
+def throughput_by_clients(
+    points: pd.DataFrame, view: View = AUTOMATIC, *, context: SweepContext = NO_SUITE
+) -> go.Figure:
     """Plot the median throughput vs. clients, one line per curve."""
-    return _throughput_lines("clients", throughput_by_clients.title, points, view)
+    return _throughput_lines("clients", throughput_by_clients.title, points, context, view)
 
 
 def _has_several_replicas(points: pd.DataFrame) -> bool:
@@ -53,9 +55,11 @@ def _has_several_replicas(points: pd.DataFrame) -> bool:
     "A flat line means that a protocol keeps its throughput as hosts are added.",
     applies_to=_has_several_replicas,
 )
-def throughput_by_replicas(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
+def throughput_by_replicas(
+    points: pd.DataFrame, view: View = AUTOMATIC, *, context: SweepContext = NO_SUITE
+) -> go.Figure:
     """Plot the median throughput and the capacity vs. number of replicas."""
-    return _throughput_lines("replicas", throughput_by_replicas.title, points, view)
+    return _throughput_lines("replicas", throughput_by_replicas.title, points, context, view)
 
 
 def _has_several_sizes(points: pd.DataFrame) -> bool:
@@ -69,17 +73,23 @@ def _has_several_sizes(points: pd.DataFrame) -> bool:
     caption="Throughput vs. {size}.",
     applies_to=_has_several_sizes,
 )
-def throughput_by_request_size(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
+def throughput_by_request_size(
+    points: pd.DataFrame, view: View = AUTOMATIC, *, context: SweepContext = NO_SUITE
+) -> go.Figure:
     """Plot the median throughput and the capacity vs. request size."""
-    return _throughput_lines("request_bytes", throughput_by_request_size.title, points, view)
+    return _throughput_lines(
+        "request_bytes", throughput_by_request_size.title, points, context, view
+    )
 
 
-def _throughput_lines(x: str, title: str, points: pd.DataFrame, view: View) -> go.Figure:
+def _throughput_lines(
+    x: str, title: str, points: pd.DataFrame, context: SweepContext, view: View
+) -> go.Figure:
     # A suite of peaks may give each point its own clients and warm-up. They still form one curve.
     is_of_peaks = points["suite"].isin(SUITES_OF_PEAKS).all()
     has_own_loads = is_of_peaks and points.groupby("protocol")["clients"].nunique().max() > 1
     pooled = ["case", "clients", "warmup_s"] if has_own_loads else []
-    layout = place_settings(points, view, x=x, pooled=pooled)
+    layout = place_settings(points, context, view, x=x, pooled=pooled)
     title = title_against(layout, x, title, "Throughput")
     notes = ["Each point's client count was chosen to saturate."] if has_own_loads else []
     return throughput_lines(title, layout, notes, has_capacity=True)
@@ -104,7 +114,9 @@ def has_workloads(points: pd.DataFrame) -> bool:
     caption="Throughput per workload, relative to the fastest protocol.",
     applies_to=has_workloads,
 )
-def throughput_by_workload(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
+def throughput_by_workload(
+    points: pd.DataFrame, view: View = AUTOMATIC, *, context: SweepContext = NO_SUITE
+) -> go.Figure:
     """Plot the median throughput by workload, relative to the highest with the same settings."""
     points = without_lower_loads(points)
     case_counts = points.groupby("workload")["case"].nunique()
@@ -115,7 +127,9 @@ def throughput_by_workload(points: pd.DataFrame, view: View = AUTOMATIC) -> go.F
     numbers = [bar_number(point, THROUGHPUT) for point in points_in(points)]
     points = points.assign(**relative, number=numbers)
     share = Axis(_RELATIVE, "Throughput (% of the highest)", ".0%")
-    return bars(throughput_by_workload.title, place_settings(points, view, x=x), [Shown(share)])
+    return bars(
+        throughput_by_workload.title, place_settings(points, context, view, x=x), [Shown(share)]
+    )
 
 
 # --- All protocols ------------------------------------------------------------------------------
@@ -136,12 +150,14 @@ def _is_landscape(points: pd.DataFrame) -> bool:
     caption="Throughput, throughput per host and median latency vs. host count, for each {size}.",
     applies_to=_is_landscape,
 )
-def landscape(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
+def landscape(
+    points: pd.DataFrame, view: View = AUTOMATIC, *, context: SweepContext = NO_SUITE
+) -> go.Figure:
     """Plot throughput and latency vs. number of hosts, with a column per request size."""
     points = points.assign(**{_PER_HOST: points["throughput_rps"] / points["replicas"]})
     per_host = Axis(_PER_HOST, "Throughput per host (requests/s)")
     measures = [Shown(y) for y in (Axis.of(THROUGHPUT), per_host, Axis.of("latency_ms_p50"))]
-    layout = place_settings(points, view, x="replicas", directions=["columns"])
+    layout = place_settings(points, context, view, x="replicas", directions=["columns"])
     title = title_against(layout, "replicas", landscape.title, "Throughput and latency")
     return lines(title, layout, measures, has_capacity=True)
 

@@ -19,7 +19,7 @@ from dashboards.figures.drawing.hover import hover_text
 from dashboards.figures.drawing.layout import AUTOMATIC, View, place_settings
 from dashboards.figures.drawing.traces import measured_line
 from dashboards.figures.style import theme
-from experiments.analysis import host_us_per_message
+from experiments.analysis import NO_SUITE, host_us_per_message
 from experiments.schema import MEASURES, Point, cell, points_in, varying_settings
 from experiments.storage import CONFIGURATION_COLUMNS
 from experiments.text import measure_text, relative_text
@@ -119,7 +119,9 @@ def transport_costs(table: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
 
     `layout.meta["sentences"]` has `summary_sentences`.
     """
-    layout = place_settings(table, view, x="clients", directions=["rows"], in_legend=_MAY_VARY)
+    layout = place_settings(
+        table, NO_SUITE, view, x="clients", directions=["rows"], in_legend=_MAY_VARY
+    )
     measures = [Shown(Axis.of(measure, title, is_log=True)) for measure, title in PANELS.items()]
     figure = lines(transport_costs.title, layout, measures, measures_in="columns", draw=_line)
     sentences = list(summary_sentences(layout.points))

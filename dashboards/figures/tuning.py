@@ -12,7 +12,7 @@ import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.figures.drawing.builders import Axis
-from dashboards.figures.drawing.curves import Curve, at_lowest_load, has_few_settings
+from dashboards.figures.drawing.curves import Curve, has_few_settings
 from dashboards.figures.drawing.facets import Shown, bars, can_share
 from dashboards.figures.drawing.grid import Json, Subplot, draw_grid
 from dashboards.figures.drawing.guides import guide, halo, legend_entry
@@ -20,7 +20,15 @@ from dashboards.figures.drawing.hover import hover_text
 from dashboards.figures.drawing.layout import AUTOMATIC, Layout, Panel, View, place_settings
 from dashboards.figures.drawing.traces import CELLS_AXIS, heat_map, measured_line
 from dashboards.figures.style import theme
-from experiments.analysis import LOADS, best_first, swept_settings, tuning_candidates, usual_load
+from experiments.analysis import (
+    LOADS,
+    NO_SUITE,
+    SweepContext,
+    best_first,
+    swept_settings,
+    tuning_candidates,
+    usual_load,
+)
 from experiments.schema import (
     MEASURES,
     THROUGHPUT,
@@ -83,7 +91,11 @@ def has_many_points(points: pd.DataFrame) -> bool:
     applies_to=has_many_settings,
 )
 def best_settings(
-    points: pd.DataFrame, p99_ms_max: float = math.inf, view: View = AUTOMATIC
+    points: pd.DataFrame,
+    p99_ms_max: float = math.inf,
+    view: View = AUTOMATIC,
+    *,
+    context: SweepContext = NO_SUITE,
 ) -> go.Figure:
     """Plot throughput vs. latency, and connect the best points of each protocol.
 
@@ -91,11 +103,11 @@ def best_settings(
     latency `p99_ms_max` are printed, and also marked if it is finite.
     """
     if math.isfinite(p99_ms_max) and has_rates(points):
-        if (candidates := tuning_candidates(points)).empty:  # No rate was sustained.
-            return best_settings(points, view=view)
+        if (candidates := tuning_candidates(points, context.suite)).empty:  # No rate was sustained.
+            return best_settings(points, view=view, context=context)
         points = candidates
     tunable = [key for key in _TUNABLE if key not in (view.rows, view.columns)]
-    layout = place_settings(points.assign(peak_role=""), view, x="", pooled=tunable)
+    layout = place_settings(points.assign(peak_role=""), context, view, x="", pooled=tunable)
     tuned = varying_settings(layout.points, tunable)
     x = Axis(_LATENCY, MEASURES[_LATENCY].title, theme.PLAIN_TICKS, view.log_x is not False)
     y = Axis.of(THROUGHPUT, is_log=bool(view.log_y))
@@ -261,9 +273,11 @@ _SWITCHED_SETTINGS = ["batch_bytes_max", "window", "ack_delay_ms"]
     caption="Throughput (top) and median latency (bottom) with and without batching, pipelining "
     "and piggybacking.",
 )
-def ablation(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
+def ablation(
+    points: pd.DataFrame, view: View = AUTOMATIC, *, context: SweepContext = NO_SUITE
+) -> go.Figure:
     """Plot the throughput and median latency of each case. Each protocol has one point per case."""
-    layout = place_settings(points, view, x="case", directions=["columns"])
+    layout = place_settings(points, context, view, x="case", directions=["columns"])
     ordered = layout.points.sort_values(_SWITCHED_SETTINGS, kind="stable")
     layout = replace(layout, x_labels=list(ordered["x_label"].unique()))
     return bars(ablation.title, layout, [Shown(Axis.of(THROUGHPUT)), Shown(Axis.of(_MEDIAN))])
@@ -290,10 +304,16 @@ def has_readers(points: pd.DataFrame) -> bool:
     "reads served {reads}.",
     applies_to=has_readers,
 )
-def readers(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
+def readers(
+    points: pd.DataFrame, view: View = AUTOMATIC, *, context: SweepContext = NO_SUITE
+) -> go.Figure:
     """Plot the throughput with the most clients and the median latency with the fewest."""
-    busy = place_settings(points, view, x="reads_from", directions=["columns"], at_load="highest")
-    idle = place_settings(points, view, x="reads_from", directions=["columns"], at_load="lowest")
+    busy = place_settings(
+        points, context, view, x="reads_from", directions=["columns"], at_load="highest"
+    )
+    idle = place_settings(
+        points, context, view, x="reads_from", directions=["columns"], at_load="lowest"
+    )
     measures = [
         Shown(Axis.of(THROUGHPUT), busy.note),
         Shown(Axis.of(_MEDIAN), idle.note, layout=idle),
@@ -310,9 +330,13 @@ def readers(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     caption="Median read and write latency. Reads were served {reads}.",
     applies_to=has_own_latencies,
 )
-def reads_and_writes(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
+def reads_and_writes(
+    points: pd.DataFrame, view: View = AUTOMATIC, *, context: SweepContext = NO_SUITE
+) -> go.Figure:
     """Plot the median latency of reads and of writes, side by side if they have room."""
-    layout = place_settings(_with_reads(points), view, directions=["rows"], at_load="lowest")
+    layout = place_settings(
+        with_reads(points), context, view, directions=["rows"], at_load="lowest"
+    )
     measures = [
         Shown(Axis.of(f"{kind}_ms_p50", MEASURES[_MEDIAN].title), f"{kind}s")
         for kind in ("read", "write")
@@ -322,10 +346,6 @@ def reads_and_writes(points: pd.DataFrame, view: View = AUTOMATIC) -> go.Figure:
     return bars(title, layout, measures, measures_in="columns" if has_room else "rows")
 
 
-def with_fewest_clients(points: pd.DataFrame) -> pd.DataFrame:
-    """Return the lowest-load points or runs among those that measure reads and writes."""
-    return at_lowest_load(_with_reads(points))
-
-
-def _with_reads(points: pd.DataFrame) -> pd.DataFrame:
+def with_reads(points: pd.DataFrame) -> pd.DataFrame:
+    """Return the points or runs that measure reads and writes."""
     return points[points["read_ms_p50"].notna() | points["write_ms_p50"].notna()]

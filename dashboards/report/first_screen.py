@@ -51,7 +51,9 @@ def places(sweep: Sweep, table: ComparisonTable) -> Sequence[FigureSlot]:
     """Return the figures from left to right. The throughput comes before the latency."""
     figures = sorted(first_figures(sweep, table), key=lambda f: f.plot is headline.latency)
     wide: list[theme.FigureType[...]] = [faults_over_time]
-    if REGION in sweep.points_by_region or headline.has_whole_curves(sweep.points, table.question):
+    if REGION in sweep.points_by_region or headline.has_whole_curves(
+        sweep.points, table.question, sweep.context
+    ):
         wide.append(headline.latency)
     return [FigureSlot(each, each.plot in wide) for each in figures]
 

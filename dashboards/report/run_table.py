@@ -9,7 +9,14 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
-from experiments.analysis import SETTINGS, are_external, medians, swept_settings
+from experiments.analysis import (
+    SETTINGS,
+    Baseline,
+    SweepContext,
+    are_external,
+    medians,
+    swept_settings,
+)
 from experiments.schema import (
     AT,
     FOLDER,
@@ -17,12 +24,9 @@ from experiments.schema import (
     MEASURES,
     THROUGHPUT,
     Bottleneck,
-    baseline_name,
     cell,
-    in_order,
     in_tables,
     is_valid,
-    named_by_suite,
     points_in,
     short_name,
     with_variants,
@@ -36,7 +40,7 @@ from experiments.text import (
     measure_text,
     setting_phrase,
     unused_lengths,
-    value_texts,
+    value_texts_among,
 )
 
 _SETTINGS_OF_A_PROTOCOL = (*SETTINGS, "clients")
@@ -60,23 +64,29 @@ class RunTable(NamedTuple):
     """The heads of columns with numbers."""
 
 
-def run_table(runs: pd.DataFrame, warnings: pd.DataFrame, shown: Sequence[str] = ()) -> RunTable:
+def run_table(
+    runs: pd.DataFrame, warnings: pd.DataFrame, context: SweepContext, shown: Sequence[str] = ()
+) -> RunTable:
     """Return a table with one row per point: its varied settings, results and `warnings`.
 
     Results have intervals over the valid repeats. The settings `shown` always get a column.
     """
     runs = with_variants(runs)
     varied = swept_settings(runs, _SETTINGS_OF_A_PROTOCOL)
-    sweeps = [FOLDER] if baseline_name(runs) else []
+    sweeps = [FOLDER] if context.baseline.name else []
     settings = ["protocol", *sweeps, *(key for key in varied if key not in shown), *shown]
-    measures = in_tables(runs, PERCENTILE_COLUMNS[named_by_suite(runs).percentile])
+    measures = in_tables(runs, PERCENTILE_COLUMNS[context.suite.percentile])
     headings = {measure.column: measure.heading for measure in measures}
     if runs[MEAN_LATENCY].notna().any():
         headings = {THROUGHPUT: MEASURES[THROUGHPUT].heading, MEAN_LATENCY: "Mean (ms)"} | headings
     points = _summarise_points(runs, warnings, settings, list(headings))
+    points = context.suite.order.sort(points, settings)
     rows = points_in(points)
 
-    columns = {key: _setting_texts(key, [cell(row, key) for row in rows], runs) for key in settings}
+    columns = {
+        key: _setting_texts(key, [cell(row, key) for row in rows], runs, context.baseline)
+        for key in settings
+    }
     for measure, heading in headings.items():
         columns[heading] = [measure_text(row, measure) for row in rows]
     columns["repeats"] = [f"{row['repeats']:.0f}" for row in rows]
@@ -105,11 +115,12 @@ def _summarise_points(
     rules = warned.groupby(settings)["rule"].agg(lambda names: ", ".join(names.unique()))
     combinations = runs[settings].drop_duplicates()
     points = combinations.merge(results, "left").join(rules, on=settings)
-    points.attrs = runs.attrs
-    return in_order(points.fillna({"repeats": 0, "rule": "", "limited_by": ""}), settings)
+    return points.fillna({"repeats": 0, "rule": "", "limited_by": ""})
 
 
-def peak_table(runs: pd.DataFrame, warnings: pd.DataFrame) -> RunTable | None:
+def peak_table(
+    runs: pd.DataFrame, warnings: pd.DataFrame, context: SweepContext
+) -> RunTable | None:
     """Return the table of the runs at the peaks that a search found, or None.
 
     It has a column for the clients, and for other settings that the search has changed.
@@ -119,10 +130,10 @@ def peak_table(runs: pd.DataFrame, warnings: pd.DataFrame) -> RunTable | None:
         return None
     chosen = [key for key in SHOWN_CHOICES if not _is_default(at_peaks, key)]
     no_warnings = warnings.head(0)  # The table of all runs has them.
-    return run_table(at_peaks, no_warnings, ["clients", *chosen])
+    return run_table(at_peaks, no_warnings, context, ["clients", *chosen])
 
 
-def constant_settings(runs: pd.DataFrame) -> list[tuple[str, str]]:
+def constant_settings(runs: pd.DataFrame, baseline: Baseline) -> list[tuple[str, str]]:
     """Return the settings that are equal in all runs, with their values."""
     constant = [key for key in _SETTINGS if runs[key].nunique() == 1]
     # An external system, such as etcd, ignores our protocol and host model settings.
@@ -130,11 +141,16 @@ def constant_settings(runs: pd.DataFrame) -> list[tuple[str, str]]:
         our_settings = set(SYSTEM_SETTINGS) - _SETTINGS_OF_EXTERNAL_SYSTEMS
         unused = {key for key in our_settings if _is_default(runs, key)}
         constant = [key for key in constant if key not in unused]
-    return [(key, _setting_texts(key, runs[key].head(1), runs)[0]) for key in constant]
+    return [(key, _setting_texts(key, runs[key].head(1), runs, baseline)[0]) for key in constant]
 
 
-def _setting_texts(key: str, values: Iterable[Any], runs: pd.DataFrame) -> list[str]:
-    texts = value_texts(key, set(runs[key]), runs) if key == FOLDER else unused_lengths(key, runs)
+def _setting_texts(
+    key: str, values: Iterable[Any], runs: pd.DataFrame, baseline: Baseline
+) -> list[str]:
+    if key == FOLDER:
+        texts = value_texts_among(key, set(runs[key]), runs, baseline)
+    else:
+        texts = unused_lengths(key, runs)
     return [texts.get(value) or _format_cell(key, value) for value in values]
 
 

@@ -22,7 +22,7 @@ from dashboards.report.sweep_cache import SweepCache
 from dashboards.report.sweep_view import At, SweepView
 from experiments.analysis import ComparisonTable, OperatingPoint, RatioMap, Sweep, at_percentile
 from experiments.errors import InputError
-from experiments.schema import DOWNTIME, MEDIAN, PHASE_COLUMNS, named_by_suite
+from experiments.schema import DOWNTIME, MEDIAN, PHASE_COLUMNS
 from experiments.suite import MAIN_MEASURES, PERCENTILE_COLUMNS
 from experiments.text import (
     Headline,
@@ -113,7 +113,8 @@ class ShownSweep:
             return None
         is_rate = self.at is At.RATE
         chosen = OperatingPoint(rate_rps=self.number) if is_rate else OperatingPoint(self.number)
-        return None if chosen == OperatingPoint.of_suite(self._cache.sweep.points) else chosen
+        sweep = self._cache.sweep
+        return None if chosen == sweep.context.suite_point(sweep.points) else chosen
 
     @cached_property
     def sweep(self) -> Sweep:
@@ -185,7 +186,7 @@ class ShownSweep:
     @property
     def drawn_percentile(self) -> str:
         """The name of the figures' percentile. Unless chosen, it is the one that is compared."""
-        of_suite = _TAILS.get(named_by_suite(self.sweep.all_runs).measure, self.percentile)
+        of_suite = _TAILS.get(self.sweep.context.suite.measure, self.percentile)
         return self.view.percentile or _TAILS.get(self.view.measure, of_suite)
 
     @cached_property

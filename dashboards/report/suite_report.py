@@ -23,9 +23,8 @@ from dashboards.report.sweep_view import SweepView
 from experiments.analysis import (
     Sweep,
     SweepPair,
-    group_by_rule,
+    group_by_rule_among,
     place_in_regions,
-    with_choice,
 )
 from experiments.errors import exporting
 from experiments.schema import is_valid
@@ -33,7 +32,6 @@ from experiments.storage import (
     SUITE_FILE,
     ResultsError,
     read_notes,
-    read_runs,
     read_suite,
 )
 from experiments.suite import Profile, is_own
@@ -82,7 +80,7 @@ class _Section(NamedTuple):
 @exporting("the report")
 def write(folder: Path, sweep: Sweep | None = None) -> Path:
     """Write a sweep's report and summary, and return the report's path. Raises ResultsError."""
-    sweep = sweep or Sweep(read_runs(folder), folder)
+    sweep = sweep or Sweep.read(folder)
     path = report_files.write(folder, render_folder(folder, sweep))
     save_summary(folder, summarize(sweep, stamp_of(folder)))
     return path
@@ -94,7 +92,7 @@ def render_folder(folder: Path, sweep: Sweep | None = None, view: SweepView | No
     Raises ResultsError if the table of runs cannot be read. The report lists other unreadable
     files, and names the figures that cannot be drawn. It shows a `view`, by default the suite's.
     """
-    sweep = sweep or Sweep(read_runs(folder), folder)
+    sweep = sweep or Sweep.read(folder)
     return html.render("suite.html", **sweep_page(sweep, view))
 
 
@@ -127,7 +125,7 @@ def sweep_page(sweep: Sweep, view: SweepView | None = None) -> dict[str, Any]:
     shown = ShownSweep.of(sweep, view)
     values = page(shown, _of_view(shown))
     values["notes"] += _notes_on_regions(sweep.all_runs)
-    return values | {"peaks": peak_table(sweep.all_runs, sweep.all_warnings)}
+    return values | {"peaks": peak_table(sweep.all_runs, sweep.all_warnings, sweep.context)}
 
 
 def page(shown: ShownSweep, screen: Mapping[str, Any]) -> dict[str, Any]:
@@ -142,7 +140,7 @@ def page(shown: ShownSweep, screen: Mapping[str, Any]) -> dict[str, Any]:
         read_error = str(error)
     _, introduction = sweep.description
     unstated = screen["table"].unstated(warnings) if screen["table"] else warnings
-    summaries = group_by_rule(shown.concerning(unstated), runs)
+    summaries = group_by_rule_among(shown.concerning(unstated), runs, sweep.context.suite)
     return dict(
         screen,
         title=f"Paxoscope: {' vs. '.join(reversed(runs['suite'].unique()))}",
@@ -157,16 +155,13 @@ def page(shown: ShownSweep, screen: Mapping[str, Any]) -> dict[str, Any]:
         errors=[each for each in summaries if each.rule.severity == "error"],
         warnings=[each for each in summaries if each.rule.severity != "error"],
         peaks=None,
-        runs=run_table(runs, sweep.shown(warnings)),
-        methods=_methods(runs, folder),
-        settings=constant_settings(runs),
+        runs=run_table(runs, sweep.shown(warnings), sweep.context),
+        methods=methods_paragraph(runs, sweep.context, PLAIN, folder)
+        if is_valid(runs).any()
+        else "",
+        settings=constant_settings(runs, sweep.context.baseline),
         environment=environment(runs),
     )
-
-
-def _methods(runs: pd.DataFrame, folder: Path) -> str:
-    """Return how the runs were made, which no reader's operating point changes."""
-    return methods_paragraph(with_choice(runs, None), PLAIN, folder) if is_valid(runs).any() else ""
 
 
 def _of_view(shown: ShownSweep) -> dict[str, Any]:

@@ -32,7 +32,9 @@ class SweepCache:
     def has_whole_curves(self) -> bool:
         """Whether the sweep has several rates per protocol, and varies nothing else."""
         points = self.sweep.points
-        return not points.empty and has_whole_curves(points, self.sweep.table().question)
+        return not points.empty and has_whole_curves(
+            points, self.sweep.table().question, self.sweep.context
+        )
 
     def sweep_of(self, choice: FigureChoice) -> Sweep:
         """Return the sweep at the operating point among a figure's arguments."""

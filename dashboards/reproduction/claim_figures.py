@@ -12,7 +12,7 @@ from dashboards.figures.failures import Failure, attempt
 from dashboards.figures.style import theme
 from dashboards.reproduction.claim_evidence import draw_evidence, drawn_intervals
 from dashboards.reproduction.claim_table import Side
-from experiments.analysis import aggregate_repeats
+from experiments.analysis import Sweep, SweepContext, aggregate_repeats
 from experiments.reproduction.claims import find_claim, in_groups
 from experiments.reproduction.main_result import main_score
 from experiments.reproduction.of_real_hosts import both_speedups
@@ -105,7 +105,9 @@ def draw_cost(folder: Path, claim_id: str) -> go.Figure | Failure | None:
     if figure is None or not (folder / figure.suite / RUNS_FILE).exists():
         return None
     entry = CATALOGUE[figure.plot]
-    runs = runs_of_suite(folder / figure.suite)
+    path = folder / figure.suite
+    runs = runs_of_suite(path)
     if not (is_valid(runs).any() and entry.applies_to(aggregate_repeats(runs))):
         return None
-    return attempt(entry.plot, partial(entry.draw, folder / figure.suite, runs, **figure.options))
+    sweep = Sweep(runs, SweepContext.read(path), path)
+    return attempt(entry.plot, partial(entry.draw_all, sweep, **figure.options))

@@ -33,7 +33,7 @@ from dashboards.reproduction.claim_evidence import draw_evidence
 from dashboards.reproduction.claim_figures import draw_cost, draw_main_claim
 from dashboards.reproduction.claim_table import ClaimTable, Side, Tag
 from dashboards.reproduction.claim_warnings import ClaimWarnings
-from experiments.analysis import group_by_rule
+from experiments.analysis import Sweep, SweepContext, group_by_rule_among
 from experiments.analysis.warnings.result_checks import RuleSummary, at_percentile, check_results
 from experiments.reproduction.headline import Headline, read_headline
 from experiments.reproduction.main_result import stated_speedups
@@ -186,10 +186,10 @@ def opening(folder: Path, figures: Sequence[Figure], others: Sequence[Side] = ()
     of_claims = ClaimWarnings()
     summaries = []
     if suites := _suites(figures):
-        runs = _runs(folder, suites)
-        warnings = _warnings(runs)
+        runs, context = _runs(folder, suites), _context(folder, suites)
+        warnings = _warnings(runs, context)
         of_claims = ClaimWarnings.of(side.scores, runs, warnings)
-        summaries = group_by_rule(warnings, runs)
+        summaries = group_by_rule_among(warnings, runs, context.suite)
     tables = claim_table.tables(side, other, of_claims.by_claim)
     hardware = hardware_of(folder)
     facts = describe_hardware(hardware, runs_by_suite(folder)) if hardware else []
@@ -251,6 +251,11 @@ def _runs(folder: Path, suites: Sequence[str]) -> pd.DataFrame:
     return pd.concat([runs_of_suite(folder / suite) for suite in suites], ignore_index=True)
 
 
+def _context(folder: Path, suites: Sequence[str]) -> SweepContext:
+    """Return the context of the `_runs` of some suites."""
+    return SweepContext.shared_by([SweepContext.read(folder / suite) for suite in suites])
+
+
 def _peak_rows(folder: Path, suites: Sequence[str]) -> list[peak_table.PeakRow]:
     with_peaks = (suite for suite in suites if suite in peak_table.SUITES)
     points = {suite: points_of(_runs(folder, [suite])) for suite in with_peaks}
@@ -271,17 +276,17 @@ def _provenance(runs: pd.DataFrame, figures: Sequence[Figure]) -> Mapping[str, A
     }
 
 
-def _warnings(runs: pd.DataFrame) -> pd.DataFrame:
+def _warnings(runs: pd.DataFrame, context: SweepContext) -> pd.DataFrame:
     """Return the warnings about the valid runs, with the column `suite`.
 
     Each suite is checked separately. Another section lists the runs that do not count.
     """
     valid = runs[is_valid(runs)]
     by_suite = [
-        at_percentile(check_results(rows)).assign(suite=suite)
+        at_percentile(check_results(rows, context)).assign(suite=suite)
         for suite, rows in valid.groupby("suite", sort=False)
     ]
-    no_warnings = check_results(valid.head(0))  # It has the columns even if no run is valid.
+    no_warnings = check_results(valid.head(0), context)  # It has the columns in any case.
     return pd.concat([no_warnings, *by_suite], ignore_index=True)
 
 
@@ -306,7 +311,8 @@ def draw(folder: Path, figure: Figure, **options: Any) -> go.Figure | None:
         return None
     # The folder of the first suite is enough. A figure of several suites is drawn from the points
     # of `runs` alone, and reads no further tables from a folder.
-    return CATALOGUE[figure.plot].draw(folder / figure.suites[0], runs, View(**options))
+    sweep = Sweep(runs, _context(folder, figure.suites), folder / figure.suites[0])
+    return CATALOGUE[figure.plot].draw_all(sweep, View(**options))
 
 
 def _main_figures(

@@ -52,7 +52,10 @@ Each figure is a function from tables to a Plotly figure, in a module of `dashbo
 - `runs` are valid runs, `run` is one of their rows, and `trials` are all runs with faults.
 - `comparison` comes from `results.findings.comparison`, `load` from `host_load.host_load`,
   and `table` from `transport_cost.cost_per_curve`.
-- The other tables come from `paxoscope.measurements`."""
+- The other tables come from `paxoscope.measurements`.
+
+A table does not carry its suite or its baseline. So these functions sort protocols and cases by
+name, and use the default percentile and no p99 limit. `results.figure` follows the suite."""
 
 _CHOSEN_BY_TABLE = {
     "throughput": "to any sweep",

@@ -36,11 +36,7 @@ if TYPE_CHECKING:
         is_latency,
         load_of,
     )
-    from experiments.analysis.curves.operating_point import (
-        OperatingPoint,
-        p99_limit_ms,
-        with_choice,
-    )
+    from experiments.analysis.curves.operating_point import OperatingPoint
     from experiments.analysis.estimates.cell import WARNED, WARNINGS, Cell
     from experiments.analysis.estimates.estimate import (
         AT_LEAST,
@@ -60,12 +56,13 @@ if TYPE_CHECKING:
         leading,
     )
     from experiments.analysis.estimates.speedups import best_of, speedup
-    from experiments.analysis.last_suite import accepted_p99_ms
+    from experiments.analysis.last_suite import LastSuite
     from experiments.analysis.real_cores import CoreKind, cores_by_kind, has_lifted_quota
     from experiments.analysis.reference_rate import is_at_reference_rate, reference_order
     from experiments.analysis.regions import place_in_regions, region_names
     from experiments.analysis.stored_table import StoredTable
     from experiments.analysis.sweep import Sweep, read_regions
+    from experiments.analysis.sweep_context import NO_SUITE, Baseline, SweepContext
     from experiments.analysis.sweep_pair import SweepPair
     from experiments.analysis.variation import (
         KEYS,
@@ -81,7 +78,11 @@ if TYPE_CHECKING:
         usual_load,
     )
     from experiments.analysis.warnings.fixes import Change
-    from experiments.analysis.warnings.result_checks import at_percentile, group_by_rule
+    from experiments.analysis.warnings.result_checks import (
+        at_percentile,
+        group_by_rule,
+        group_by_rule_among,
+    )
     from experiments.metrics.bottlenecks.host_resources import (
         RESOURCE_OF_USAGE,
         has_own_resources,

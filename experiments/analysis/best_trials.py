@@ -11,8 +11,8 @@ import pandas as pd
 
 from experiments.analysis.curves.curve import is_sustained
 from experiments.analysis.estimates.estimate import THROUGHPUT_COLUMNS, is_at_most
+from experiments.analysis.last_suite import LastSuite
 from experiments.analysis.variation import PROTOCOL, rows_of
-from experiments.schema import suite_order
 from experiments.schema.measures import P99, THROUGHPUT
 from experiments.schema.peak_roles import BEST, as_asked, at_rates, clients_first
 from experiments.schema.points import POINT, varying_settings
@@ -45,24 +45,24 @@ def best_first(points: pd.DataFrame, p99_ms_max: float) -> pd.DataFrame:
     return points.iloc[sorted(allowed, key=ranks.__getitem__)]
 
 
-def tuning_candidates(points: pd.DataFrame) -> pd.DataFrame:
+def tuning_candidates(points: pd.DataFrame, suite: LastSuite) -> pd.DataFrame:
     """Return the points among which `tune` chooses. None of them is interpolated.
 
     With `load = "auto"`, those are the sustained rates, each with its rate as its throughput.
     """
-    if not suite_order.named_by_suite(points).load:
+    if not suite.load:
         return points
     open_loops = at_rates(points)
     sustained = open_loops.loc[list(map(is_sustained, points_in(open_loops)))]
     return sustained.assign(**dict.fromkeys(THROUGHPUT_COLUMNS, sustained["arrival_rate_rps"]))
 
 
-def best_trials(points: pd.DataFrame, p99_ms_max: float) -> pd.DataFrame:
+def best_trials(points: pd.DataFrame, suite: LastSuite) -> pd.DataFrame:
     """Return the best point of each case and protocol, marked as chosen by a search."""
     asked = ["suite", "case", PROTOCOL]
-    points = tuning_candidates(points)
+    points = tuning_candidates(points, suite)
     by_search = (varying_settings(trials, POINT) for _, trials in points.groupby(asked))
     by_peak_search = map(str.split, points["tuned"].unique())
     tuned = sorted(dict.fromkeys(chain(*by_search, *by_peak_search)), key=clients_first)
-    best = best_first(points, p99_ms_max).drop_duplicates(asked)
+    best = best_first(points, suite.p99_ms_max).drop_duplicates(asked)
     return best.assign(tuned=" ".join(tuned), peak_role=BEST)

@@ -9,7 +9,6 @@ from experiments.analysis import regressions
 from experiments.analysis.sweep import Sweep
 from experiments.analysis.variation import only_follows
 from experiments.schema.points import CHOSEN, POINT
-from experiments.schema.suite_order import named_by_suite, searched_limit_ms
 from experiments.schema.validity import is_valid
 from experiments.suite import AUTO
 from experiments.suite.defaults import default_settings
@@ -37,14 +36,15 @@ class Outline(msgspec.Struct, frozen=True):
         valid = sweep.runs[is_valid(sweep.runs)]
         if valid.empty:
             return cls()
-        runs = regressions.as_matched(valid)
-        varied = regressions.varying_settings(valid, valid)
+        side = sweep.narrowed(valid)
+        runs = regressions.as_matched(side)
+        varied = regressions.varying_settings(side, side)
         keys = [key for key in dict.fromkeys([*POINT, *varied]) if key in runs]
         values = {key: sorted(set(map(_text, runs[key].unique()))) for key in keys}
-        named = named_by_suite(valid)
-        unsaid = {*_UNSAID, *(["arrival_rate_rps"] if named.load and not named.gives_rates else [])}
+        suite = sweep.context.suite
+        unsaid = {*_UNSAID, *(["arrival_rate_rps"] if suite.load and not suite.gives_rates else [])}
         given = [key for key in POINT if key not in unsaid and _is_given(key, runs)]
-        values[regressions.P99_LIMIT] = [_text(searched_limit_ms(valid))]
+        values[regressions.P99_LIMIT] = [_text(suite.searched_limit_ms)]
         return cls(values, varied, [*given, regressions.P99_LIMIT], _text(sweep.p99_ms_max))
 
     def matches(self, other: Outline) -> bool:

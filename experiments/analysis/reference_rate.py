@@ -4,11 +4,11 @@ from collections import Counter
 
 import pandas as pd
 
+from experiments.analysis.sweep_context import SweepContext
 from experiments.schema.peak_roles import RATE, design_numbers, has_rates
-from experiments.schema.suite_order import baseline_name, named_by_suite
 
 
-def reference_order(table: pd.DataFrame) -> list[float]:
+def reference_order(table: pd.DataFrame, context: SweepContext) -> list[float]:
     """Return the rates of `load = "auto"` in some runs or points, the reference rate first.
 
     That is the first rate that the suite gives, or else the one that its folder has stored. A
@@ -16,13 +16,13 @@ def reference_order(table: pd.DataFrame) -> list[float]:
 
     A sweep with a baseline needs a rate that both have, so there sharing comes first.
     """
-    return _ordered_rates(table, _rates_of_designs(table)) if has_rates(table) else []
+    return _ordered_rates(_rates_of_designs(table), context) if has_rates(table) else []
 
 
-def is_at_reference_rate(table: pd.DataFrame) -> pd.Series[bool]:
+def is_at_reference_rate(table: pd.DataFrame, context: SweepContext) -> pd.Series[bool]:
     """Return which runs or points have their design's first rate in `reference_order`."""
     rates = _rates_of_designs(table)
-    order = _ordered_rates(table, rates)
+    order = _ordered_rates(rates, context)
     by_rank = sorted(set(filter(None, rates)), key=lambda pair: order.index(pair[1]), reverse=True)
     references = set(dict(by_rank).items())  # Each design keeps its last entry.
     return pd.Series([pair in references for pair in rates], table.index, bool)
@@ -34,11 +34,10 @@ def _rates_of_designs(table: pd.DataFrame) -> list[tuple[int, float] | None]:
     return [(design, rate_rps) if role == RATE else None for design, rate_rps, role in rows]
 
 
-def _ordered_rates(table: pd.DataFrame, rates: list[tuple[int, float] | None]) -> list[float]:
+def _ordered_rates(rates: list[tuple[int, float] | None], context: SweepContext) -> list[float]:
     counts = Counter(rate_rps for _, rate_rps in dict.fromkeys(filter(None, rates)))
-    named = named_by_suite(table)
-    first_rps = named.first_rate_rps or (0.0 if baseline_name(table) else named.stored_rate_rps)
+    stored_rps = context.stored_rate_rps
+    first_rps = context.suite.first_rate_rps or (0.0 if context.baseline.name else stored_rps)
     return sorted(
-        counts,
-        key=lambda rate: (rate != first_rps, -counts[rate], rate != named.stored_rate_rps, rate),
+        counts, key=lambda rate: (rate != first_rps, -counts[rate], rate != stored_rps, rate)
     )

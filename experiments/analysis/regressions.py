@@ -25,13 +25,13 @@ import pandas as pd
 
 from actors.notation.formatting import counted, format_value
 from experiments.analysis.curves.curve import Curve, with_throughput
-from experiments.analysis.curves.operating_point import p99_limit_ms
 from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.points import summarise
 from experiments.analysis.estimates.rate_gap import RATE_GAP, is_off_rate, rate_gaps
 from experiments.analysis.estimates.ratio import Verdict, judge, times_of
 from experiments.analysis.real_hardware import RealHardware
 from experiments.analysis.reference_rate import reference_order
+from experiments.analysis.sweep import Sweep
 from experiments.analysis.variation import swept_settings
 from experiments.errors import ArgumentError, InputError
 from experiments.metrics.health import failure_reason
@@ -41,7 +41,6 @@ from experiments.schema.peak_roles import LOWER_LOADS, RATE, as_asked, at_rates,
 from experiments.schema.points import CHOSEN, without_fits
 from experiments.schema.real_hosts import on_real_hosts
 from experiments.schema.rows import Point, Run, cell, runs_in
-from experiments.schema.suite_order import searched_limit_ms
 from experiments.schema.validity import is_valid, is_valid_run
 from experiments.storage.store import CONFIGURATION_COLUMNS
 from experiments.suite import AUTO, DEFAULT_POINT_KEYS
@@ -131,21 +130,21 @@ class Comparison:
     @classmethod
     def of(
         cls,
-        runs_a: pd.DataFrame,
-        runs_b: pd.DataFrame,
+        a: Sweep,
+        b: Sweep,
         threshold_percent: float,
         unfinished: Sequence[str] = (),
     ) -> Self:
-        """Compare two tables of runs. Raise InputError if they have no point in common."""
+        """Compare all runs of two sweeps. Raise InputError if they have no point in common."""
         if not (isinstance(threshold_percent, Real) and 0 <= threshold_percent < math.inf):
             raise ArgumentError("threshold", threshold_percent, "must be a number from 0")
-        points = compare(runs_a, runs_b, threshold_percent / 100)
-        if reason := why_not_comparable(points, runs_a, runs_b):
+        points = compare(a, b, threshold_percent / 100)
+        if reason := why_not_comparable(points, a, b):
             causes = "".join(f"; {side} is unfinished" for side in unfinished)
-            advice = _how_to_repeat(runs_a, runs_b)
+            advice = _how_to_repeat(a.all_runs, b.all_runs)
             raise InputError(f"A and B have no point in common{reason}{causes}{advice}")
-        rate_rps = unshared_reference_rate_rps(runs_a, runs_b) or 0.0
-        return cls(points, changes(runs_a, runs_b), threshold_percent, tuple(unfinished), rate_rps)
+        rate_rps = unshared_reference_rate_rps(a, b) or 0.0
+        return cls(points, changes(a, b), threshold_percent, tuple(unfinished), rate_rps)
 
     @property
     def regressions(self) -> pd.DataFrame:
@@ -190,10 +189,8 @@ def _about_limits(limit_a: str, limit_b: str) -> str:
     )
 
 
-def compare(
-    runs_a: pd.DataFrame, runs_b: pd.DataFrame, threshold: float = THRESHOLD
-) -> pd.DataFrame:
-    """Return a row for each point that either table of runs has, the worst first.
+def compare(a: Sweep, b: Sweep, threshold: float = THRESHOLD) -> pd.DataFrame:
+    """Return a row for each point in `all_runs` of either sweep, the worst first.
 
     `threshold` is the share by which a measure may become worse. The columns are:
 
@@ -209,8 +206,7 @@ def compare(
     - For each of `DECIDING_METRICS`, `<measure>_verdict`; "not measured" unless it is `compared`.
     - `verdict`: the worst of the compared ones, unless the point is lost or only one side has it.
     """
-    with_all_rates = runs_a, runs_b
-    runs_a, runs_b = _prepare_for_matching(runs_a, runs_b)
+    runs_a, runs_b = _prepare_for_matching(a, b)
     keys = _matching_keys(runs_a, runs_b)
     points_a, points_b = group_by_point(runs_a, keys), group_by_point(runs_b, keys)
     points = sorted(points_a | points_b)
@@ -218,15 +214,15 @@ def compare(
     sides_b = _build_sides([points_b.get(point, []) for point in points])
     with_rates = bool(runs_a[_IS_RATE].any() or runs_b[_IS_RATE].any())
     rows = [
-        _compare_point(keys, a, b, _compared_measures(a, b, has_rates=with_rates), threshold)
-        for a, b in zip(sides_a, sides_b, strict=True)
+        _compare_point(keys, *sides, _compared_measures(*sides, has_rates=with_rates), threshold)
+        for sides in zip(sides_a, sides_b, strict=True)
     ]
-    rows += _compare_within_limit(*with_all_rates, keys, threshold)
+    rows += _compare_within_limit(a, b, keys, threshold)
     rows.sort(key=_sort_key)
     return pd.DataFrame(rows)
 
 
-def changes(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> pd.DataFrame:
+def changes(a: Sweep, b: Sweep) -> pd.DataFrame:
     """Return the settings, code, versions and machine that differ: a row each, all of it text.
 
     Columns: `kind` ("configuration", "code", "versions" or "machine"), `what` (a column of the
@@ -236,9 +232,9 @@ def changes(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> pd.DataFrame:
     """
     limit_a, limit_b = (
         f"{limit_ms:g}" if limit_ms else _NONE
-        for limit_ms in map(searched_limit_ms, (runs_a, runs_b))
+        for limit_ms in (a.context.suite.searched_limit_ms, b.context.suite.searched_limit_ms)
     )
-    runs_a, runs_b = _prepare_for_matching(runs_a, runs_b)
+    runs_a, runs_b = _prepare_for_matching(a, b)
     keys = _matching_keys(runs_a, runs_b)
     matching_a, matching_b = _runs_of_common_points(runs_a, runs_b, keys)
     settings = [key for key in _SETTINGS if key not in (*keys, "own_files")]
@@ -280,18 +276,19 @@ def _differences(
             yield kind, key, text_a, text_b
 
 
-def why_not_comparable(points: pd.DataFrame, runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> str:
+def why_not_comparable(points: pd.DataFrame, a: Sweep, b: Sweep) -> str:
     """Return why no point can be compared, to follow "no point in common"; empty if one can be.
 
-    `points` is the result of `compare` for these runs.
+    `points` is the result of `compare` for these sweeps.
     """
+    runs_a, runs_b = a.all_runs, b.all_runs
     has_quota_a, has_quota_b = map(_real_hosts_with_quota, (runs_a, runs_b))
     if has_quota_a and has_quota_b and has_quota_a.isdisjoint(has_quota_b):
         return f": only the hosts of {'A' if True in has_quota_a else 'B'} have a soft quota"
     matched = points[~points["verdict"].isin(UNMATCHED)]
     if not matched.empty:
         return " with valid runs in both" if (matched["verdict"] == "not measured").all() else ""
-    keys = varying_settings(runs_a, runs_b)
+    keys = varying_settings(a, b)
     for key in keys:
         values_a, values_b = set(runs_a[key]), set(runs_b[key])
         if not values_a & values_b:
@@ -316,23 +313,23 @@ def _how_to_repeat(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> str:
     return f"; to repeat A, rerun B with: {' '.join(options)}" if options else ""
 
 
-def unshared_reference_rate_rps(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> float | None:
+def unshared_reference_rate_rps(a: Sweep, b: Sweep) -> float | None:
     """Return A's reference rate, if both sides have one but share no rate to compare latency at."""
-    rates_a, rates_b = reference_order(runs_a), reference_order(runs_b)
+    rates_a, rates_b = (reference_order(side.all_runs, side.context) for side in (a, b))
     return rates_a[0] if rates_a and rates_b and set(rates_a).isdisjoint(rates_b) else None
 
 
 # --- Matching points ----------------------------------------------------------------------------
 
 
-def varying_settings(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> list[str]:
+def varying_settings(a: Sweep, b: Sweep) -> list[str]:
     """Return the settings that distinguish points; none if each side has a single point."""
-    return _matching_keys(*_prepare_for_matching(runs_a, runs_b))
+    return _matching_keys(*_prepare_for_matching(a, b))
 
 
-def as_matched(runs: pd.DataFrame) -> pd.DataFrame:
+def as_matched(sweep: Sweep) -> pd.DataFrame:
     """Return the runs of one side that can match another's, with the settings that must agree."""
-    return _prepare_for_matching(runs, runs)[0]
+    return _prepare_for_matching(sweep, sweep)[0]
 
 
 def _matching_keys(prepared_a: pd.DataFrame, prepared_b: pd.DataFrame) -> list[str]:
@@ -343,17 +340,17 @@ def _matching_keys(prepared_a: pd.DataFrame, prepared_b: pd.DataFrame) -> list[s
     return ["own_digests" if key == "own_files" else key for key in keys]
 
 
-def _prepare_for_matching(runs_a: pd.DataFrame, runs_b: pd.DataFrame) -> list[pd.DataFrame]:
+def _prepare_for_matching(a: Sweep, b: Sweep) -> list[pd.DataFrame]:
     """Return both sides' runs with their settings as the user asked for them.
 
     A peak search chooses settings such as the clients, and may choose differently in A and B. These
     values become placeholders. The runs below the peak are dropped, except at one request rate: the
     first in `reference_order` that both sides have, or else each side's own reference rate.
     """
-    rates_a, rates_b = reference_order(runs_a), reference_order(runs_b)
+    rates_a, rates_b = (reference_order(side.all_runs, side.context) for side in (a, b))
     shared = [rate for rate in rates_b if rate in rates_a]
     prepared = []
-    for runs, rates in ((runs_a, rates_a), (runs_b, rates_b)):
+    for runs, rates in ((a.all_runs, rates_a), (b.all_runs, rates_b)):
         is_at_reference = runs["arrival_rate_rps"].isin((shared or rates)[:1])
         kept = runs[is_at_reference | ~runs["peak_role"].isin(LOWER_LOADS)]
         facts: dict[str, Any] = {
@@ -417,14 +414,16 @@ def _build_sides(runs_by_point: Sequence[Sequence[Run]]) -> list[_Side]:
 
 
 def _compare_within_limit(
-    runs_a: pd.DataFrame, runs_b: pd.DataFrame, keys: Sequence[str], threshold: float
+    a: Sweep, b: Sweep, keys: Sequence[str], threshold: float
 ) -> Iterator[_Row]:
     """Yield a row for each design's highest rate within the p99 limit that both sides share."""
-    limit_ms = p99_limit_ms(runs_a)
-    if not limit_ms or limit_ms != p99_limit_ms(runs_b):
+    limit_ms, other_ms = (
+        side.context.operating_point(side.all_runs).p99_limit_ms for side in (a, b)
+    )
+    if not limit_ms or limit_ms != other_ms:
         return
     keys = [key for key in keys if key != "arrival_rate_rps"]
-    sides_a, sides_b = (dict(_sides_within(runs, keys, limit_ms)) for runs in (runs_a, runs_b))
+    sides_a, sides_b = (dict(_sides_within(side.all_runs, keys, limit_ms)) for side in (a, b))
     for design in sorted(sides_a.keys() & sides_b.keys()):
         row = _compare_point(keys, sides_a[design], sides_b[design], [THROUGHPUT], threshold)
         yield row | {"point": f"{row['point'] if keys else ''} p99_limit_ms={limit_ms:g}".strip()}

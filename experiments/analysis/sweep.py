@@ -4,10 +4,11 @@ import math
 from collections import defaultdict
 from collections.abc import Callable
 from contextlib import suppress
+from dataclasses import replace
 from functools import cached_property, partial
 from itertools import chain
 from pathlib import Path
-from typing import Any, cast
+from typing import Any, Self, cast
 
 import numpy as np
 import pandas as pd
@@ -16,19 +17,18 @@ from experiments.analysis.best_trials import best_trials
 from experiments.analysis.comparison_table.point_roles import IS_NEAREST, with_nearest
 from experiments.analysis.comparison_table.question import Question
 from experiments.analysis.comparison_table.table import REGION, ComparisonTable
-from experiments.analysis.curves.operating_point import OperatingPoint, with_choice
+from experiments.analysis.curves.operating_point import OperatingPoint
 from experiments.analysis.estimates.cell import WARNINGS
 from experiments.analysis.estimates.points import aggregate_repeats
-from experiments.analysis.last_suite import accepted_p99_ms, last_suite
 from experiments.analysis.regions import latency_by_region
 from experiments.analysis.stored_table import StoredTable
+from experiments.analysis.sweep_context import SweepContext
 from experiments.analysis.variation import PROTOCOL, matching, rows_of
 from experiments.analysis.warnings.result_checks import at_percentile, check_results
 from experiments.analysis.warnings.rules import RULES
 from experiments.errors import InputError
 from experiments.metrics.p99_interval import INTERVAL_COLUMNS
 from experiments.metrics.window_latency import PERCENTILES
-from experiments.schema import suite_order
 from experiments.schema.measures import MEASURES
 from experiments.schema.peak_roles import RATE, as_asked, has_rates
 from experiments.schema.points import CHOSEN, FOLDER, POINT, varying
@@ -36,15 +36,15 @@ from experiments.schema.rows import IN_LAST_SUITE
 from experiments.schema.validity import is_valid
 from experiments.schema.variants import with_variants
 from experiments.schema.wide_tables import with_columns, with_plain_texts
+from experiments.storage import store
 from experiments.storage.joined_runs import measurements_of
 from experiments.storage.notes import read_notes
 from experiments.storage.table_files import ResultsError
 from experiments.suite import definition
-from experiments.suite.definition import split_description
 
 
 class Sweep:
-    """The runs of a suite. Pass their `points` and `warnings` if they are already computed.
+    """The runs of a suite and their `context`. Pass any `points` and `warnings` already computed.
 
     A `folder` may also hold runs of earlier versions of its suite. These count only if the last
     suite is a single point that was measured the same way, or a single protocol: it is compared
@@ -57,12 +57,14 @@ class Sweep:
     def __init__(
         self,
         runs: pd.DataFrame,
+        context: SweepContext,
         folder: Path | None = None,
         points: pd.DataFrame | None = None,
         warnings: pd.DataFrame | None = None,
     ) -> None:
         self.folder = folder
         self.all_runs = runs
+        self.context = context
         self._all_points = points
         self._all_warnings = warnings
         self._tables: dict[tuple[str, str], ComparisonTable] = {}
@@ -70,16 +72,21 @@ class Sweep:
         self._derived: dict[Callable[[Sweep], Any], Any] = {}
         self._latest_view: Sweep | None = None
 
+    @classmethod
+    def read(cls, folder: Path) -> Self:
+        """Return the sweep that a folder has now. Raise ResultsError."""
+        return cls(store.read_runs(folder), SweepContext.read(folder), folder)
+
     def at(self, chosen: OperatingPoint | None) -> Sweep:
         """Return the sweep at a reader's operating point. Raise InputError if it has no curves."""
-        if chosen is None or chosen == OperatingPoint.chosen_for(self.all_runs):
+        if chosen is None or chosen == self.context.chosen_point:
             return self
         if self.points.empty or not has_rates(self.points):
             (name,) = chosen.options
             advice = 'needs the request rates of a sweep with load = "auto"'
             raise InputError(f"{self.folder or 'runs'}: {name} {advice}")
         view = self._latest_view
-        if view is None or chosen != OperatingPoint.chosen_for(view.all_runs):
+        if view is None or chosen != view.context.chosen_point:
             view = self._latest_view = _SweepAtPoint(self, chosen)
         return view
 
@@ -90,8 +97,8 @@ class Sweep:
         return cast(T, self._derived[derive])
 
     def narrowed(self, runs: pd.DataFrame) -> Sweep:
-        """Return a sweep of some `figure_runs`. It shares the stored tables that were read."""
-        sweep = Sweep(runs, self.folder)
+        """Return a sweep of some of its runs. It shares the stored tables that were read."""
+        sweep = Sweep(runs, self.context, self.folder)
         sweep._stored = self._stored
         return sweep
 
@@ -102,15 +109,15 @@ class Sweep:
             self._stored[name] = StoredTable(partial(measurements_of, name, self.folder))
         return self._stored[name]
 
-    @cached_property
+    @property
     def p99_ms_max(self) -> float:
         """The latency bound that `paxoscope tune` used for the runs, or inf."""
-        return accepted_p99_ms(self.folder, self.all_runs)
+        return self.context.suite.p99_ms_max
 
     @property
     def percentile(self) -> str:
         """The name of the percentile that the suite shows beside the median, such as "p99"."""
-        return suite_order.named_by_suite(self.all_runs).percentile
+        return self.context.suite.percentile
 
     def shown(self, warnings: pd.DataFrame) -> pd.DataFrame:
         """Drop the warnings about percentiles that are not shown."""
@@ -122,7 +129,7 @@ class Sweep:
         runs = self.all_runs
         if self.folder is None or runs.empty:
             return runs
-        if suite_order.baseline_name(runs):  # Each of the two sweeps has chosen its runs already.
+        if self.context.baseline.name:  # Each of the two sweeps has chosen its runs already.
             return runs
         last = runs[runs[IN_LAST_SUITE]] if IN_LAST_SUITE in runs else runs
         valid = last[is_valid(last)]
@@ -134,10 +141,15 @@ class Sweep:
             last = _measured_like(last, runs)
         elif last[PROTOCOL].nunique() == 1:
             asked, settings = as_asked(runs), [key for key in POINT if key != PROTOCOL]
-            if not suite_order.named_by_suite(runs).gives_rates:  # Each protocol has its own.
+            if not self.context.suite.gives_rates:  # Each protocol has its own.
                 asked.loc[runs["peak_role"] == RATE, "arrival_rate_rps"] = CHOSEN
             last = runs.loc[matching(asked, asked.loc[last.index], settings).index]
         return last if len(last) < len(runs) else runs
+
+    @property
+    def counted(self) -> Sweep:
+        """The sweep of only the `runs`."""
+        return self.narrowed(self.runs)
 
     @cached_property
     def warnings(self) -> pd.DataFrame:
@@ -147,7 +159,9 @@ class Sweep:
     @cached_property
     def all_warnings(self) -> pd.DataFrame:
         """The warnings about `all_runs`."""
-        return check_results(self.all_runs) if self._all_warnings is None else self._all_warnings
+        if self._all_warnings is None:
+            return check_results(self.all_runs, self.context)
+        return self._all_warnings
 
     @cached_property
     def points(self) -> pd.DataFrame:
@@ -156,7 +170,7 @@ class Sweep:
         Of the trials of `paxoscope tune`, only the best within its bound count.
         """
         points = self._measured_points
-        return points if self.p99_ms_max == math.inf else best_trials(points, self.p99_ms_max)
+        return points if self.p99_ms_max == math.inf else best_trials(points, self.context.suite)
 
     @cached_property
     def _measured_points(self) -> pd.DataFrame:
@@ -174,10 +188,10 @@ class Sweep:
     @cached_property
     def figure_runs(self) -> pd.DataFrame:
         """`all_runs` as figures take them: fast to select from, and ready for `nearest_runs`."""
-        runs, chosen = with_plain_texts(self.all_runs), OperatingPoint.chosen_for(self.all_runs)
+        runs, chosen = with_plain_texts(self.all_runs), self.context.chosen_point
         if chosen is None or chosen.is_peak or IS_NEAREST in runs or self.points.empty:
             return runs
-        return with_nearest(runs, self.points, self.table().question)
+        return with_nearest(runs, self.points, self.table().question, self.context)
 
     @property
     def description(self) -> tuple[str, str]:
@@ -188,7 +202,7 @@ class Sweep:
     @cached_property
     def suite_description(self) -> tuple[str, str]:
         """The first line of the suite's description or else its name, and its introduction."""
-        title, introduction = suite_description(self.folder, self.all_runs)
+        title, introduction = self.context.suite.description
         return title or next(iter(self.runs["suite"].tail(1)), ""), introduction
 
     @cached_property
@@ -208,7 +222,7 @@ class Sweep:
 
         A reader's operating point is about the curve of all regions together.
         """
-        regions = None if OperatingPoint.chosen_for(self.points) else self.regions
+        regions = None if self.context.chosen_point else self.regions
         if regions is None or regions[REGION].nunique() < 2:
             return self.points
         points = with_variants(self.points)
@@ -223,7 +237,6 @@ class Sweep:
         # The ends of a run's intervals describe all regions together.
         ends = dict.fromkeys(chain(*INTERVAL_COLUMNS.values()), np.full(len(split), math.nan))
         split = with_columns(split, ends)
-        split.attrs = points.attrs
         return split.copy()  # Copying joins the columns; pandas warns of fragmented tables.
 
     def table(self, subject: str = "", measure: str = "") -> ComparisonTable:
@@ -237,9 +250,9 @@ class Sweep:
                 reason = f"no trial has a p99 of at most {self.p99_ms_max:g} ms"
             raise InputError(f"{self.folder or 'runs'}: {reason}, so there is nothing to compare")
         if (subject, measure) not in self._tables:
-            question = Question.of(self.points, subject, measure)
+            question = Question.of(self.points, self.context, subject, measure)
             points = self.points_by_region if question.measure in PERCENTILES else self.points
-            self._tables[subject, measure] = ComparisonTable(points, question)
+            self._tables[subject, measure] = ComparisonTable(points, question, self.context)
         return self._tables[subject, measure]
 
 
@@ -247,28 +260,21 @@ class _SweepAtPoint(Sweep):
     """A sweep at a reader's operating point. It reuses all that does not depend on that point."""
 
     def __init__(self, whole: Sweep, chosen: OperatingPoint) -> None:
-        points = with_choice(whole.all_points, chosen)
-        runs = with_choice(whole.all_runs, chosen)
-        super().__init__(runs, whole.folder, points, whole.all_warnings)
-        self._whole, self._chosen = whole, chosen
+        context = replace(whole.context, chosen_point=chosen)
+        super().__init__(
+            whole.all_runs, context, whole.folder, whole.all_points, whole.all_warnings
+        )
+        self._whole = whole
         self._stored, self._derived = whole._stored, whole._derived
-        self.runs = runs if whole.runs is whole.all_runs else with_choice(whole.runs, chosen)
-        self.points = with_choice(whole.points, chosen)
-        self.warnings = whole.warnings
-        self.p99_ms_max = whole.p99_ms_max
+        self.runs, self.points, self.warnings = whole.runs, whole.points, whole.warnings
         self.suite_description = whole.suite_description
 
     def at(self, chosen: OperatingPoint | None) -> Sweep:
-        return self if chosen in (None, self._chosen) else self._whole.at(chosen)
+        return self if chosen in (None, self.context.chosen_point) else self._whole.at(chosen)
 
     @cached_property
     def regions(self) -> pd.DataFrame | None:
         return self._whole.regions
-
-
-def suite_description(folder: Path | None, runs: pd.DataFrame | None = None) -> tuple[str, str]:
-    """Return the first line and the rest of the `last_suite`'s description. Both may be empty."""
-    return split_description(str(last_suite(folder, runs).get("description", "")))
 
 
 def read_regions(folder: Path, runs: pd.DataFrame) -> pd.DataFrame:

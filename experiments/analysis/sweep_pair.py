@@ -5,7 +5,7 @@ without a ratio. Each sweep keeps its own p99 limit, because only that one was s
 """
 
 import os
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 from pathlib import Path
 from typing import NamedTuple, Self
@@ -15,13 +15,14 @@ import pandas as pd
 from experiments.analysis import regressions
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import Baseline, SweepContext
 from experiments.analysis.variation import LOADS, PROTOCOL, swept_settings
 from experiments.analysis.warnings.result_checks import check_comparable
 from experiments.analysis.warnings.rules import MIXED_FRAMES
 from experiments.errors import InputError
-from experiments.schema import suite_order
 from experiments.schema.peak_roles import as_asked
 from experiments.schema.points import FOLDER, POINT, varying
+from experiments.schema.suite_order import SuiteOrder
 from experiments.schema.validity import is_valid
 from experiments.storage.joined_runs import BASELINE_PATH, with_baseline_ids
 
@@ -64,19 +65,20 @@ class SweepPair:
         return not self.obstacle
 
     @property
-    def runs_to_judge(self) -> tuple[pd.DataFrame, pd.DataFrame]:
-        """The runs for `paxoscope compare`: all, unless earlier runs hide the change under test.
+    def sweeps_to_judge(self) -> tuple[Sweep, Sweep]:
+        """The sides for `paxoscope compare`: whole, unless earlier runs hide the change under test.
 
         They hide it if a setting has changed between the last suites, but varies only because a
         folder was reused. Stale runs would then match the baseline, and the new ones nothing.
         """
         before, after = self.baseline.sweep, self.current.sweep
-        shown, stored = (before.runs, after.runs), (before.all_runs, after.all_runs)
+        shown, stored = (before.counted, after.counted), (before, after)
         by_reuse = {*regressions.varying_settings(*stored)} - {
             *regressions.varying_settings(*shown)
         }
         is_hidden = any(
-            all(set(a[key]) != set(b[key]) for a, b in (shown, stored)) for key in by_reuse
+            all(set(a.all_runs[key]) != set(b.all_runs[key]) for a, b in (shown, stored))
+            for key in by_reuse
         )
         return shown if is_hidden and self.is_comparable else stored
 
@@ -105,18 +107,28 @@ class SweepPair:
                 (current.name, current.sweep.runs),
             )
         )
-        runs = suite_order.concatenated([with_baseline_ids(before), after]).reset_index(drop=True)
+        runs = pd.concat([with_baseline_ids(before), after], ignore_index=True)
         runs = runs.copy().assign(**{BASELINE_PATH: str(baseline.sweep.folder)})
+        context = self._context(
+            shares_protocol=not set(before[PROTOCOL]).isdisjoint(after[PROTOCOL])
+        )
+        return Sweep(runs, context, current.sweep.folder, _points(runs), self._warnings(runs))
+
+    def _context(self, *, shares_protocol: bool) -> SweepContext:
+        """Return the context of both sweeps as one. It asks the current sweep's question."""
+        context = self.current.sweep.context
+        before, after = self.baseline.sweep.context.suite, context.suite
+        folders = SuiteOrder.of({FOLDER: [self.baseline.name]})
+        suite = replace(after, order=SuiteOrder.joined([before.order, after.order, folders]))
         # If only the protocol tells the sweeps apart, the ratio between protocols compares them.
-        shares_protocol = not set(before[PROTOCOL]).isdisjoint(after[PROTOCOL])
-        named = suite_order.named_by_suite(after)
         if shares_protocol:
-            axes = dict.fromkeys([*named.axes, *suite_order.named_by_suite(before).axes, FOLDER])
-            named = named._replace(axes=tuple(axes), subject=FOLDER)
-        suite_order.remember_baseline(runs, self.titles, named)
-        limits_ms = map(suite_order.searched_limit_ms, (before, after))
-        suite_order.remember_limits(runs, dict(zip(self.titles, limits_ms, strict=True)))
-        return Sweep(runs, current.sweep.folder, _points(runs), self._warnings(runs))
+            axes = dict.fromkeys([*after.axes, *before.axes, FOLDER])
+            suite = replace(suite, axes=tuple(axes), subject=FOLDER)
+        before_ms, after_ms = before.searched_limit_ms, after.searched_limit_ms
+        if before_ms != after_ms:  # The suite's limit is 0 only if no row has one.
+            suite = replace(suite, p99_limit_ms=after_ms or before_ms)
+        limits_ms = {self.baseline.name: before_ms, self.current.name: after_ms}
+        return replace(context, suite=suite, baseline=Baseline(self.titles, limits_ms))
 
     @property
     def _baseline_runs(self) -> pd.DataFrame:
@@ -139,7 +151,7 @@ class SweepPair:
     @cached_property
     def point_counts(self) -> tuple[int, int]:
         """The number of points with valid runs in both sweeps, and the number of all points."""
-        points = regressions.compare(self.baseline.sweep.runs, self.current.sweep.runs)
+        points = regressions.compare(self.baseline.sweep.counted, self.current.sweep.counted)
         return int(((points["repeats_a"] > 0) & (points["repeats_b"] > 0)).sum()), len(points)
 
     def _warnings(self, runs: pd.DataFrame) -> pd.DataFrame:

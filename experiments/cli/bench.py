@@ -69,7 +69,7 @@ def run(overrides: Overrides, *, address: str | None, json_file: Path | None) ->
             ]
             if json_file is not None and rows:
                 _write_json(json_file, rows)
-        print_result(console, Sweep(store.read_runs(results.folder), results.folder))
+        print_result(console, Sweep.read(results.folder))
     console.print(_usage_table(rows))
     return 0 if all(map(is_valid_run, rows)) else EXIT_FAILED
 

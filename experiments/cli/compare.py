@@ -23,7 +23,6 @@ from experiments.analysis.sweep_pair import SweepPair
 from experiments.analysis.warnings.result_checks import (
     at_percentile,
     check_comparable,
-    check_results,
 )
 from experiments.errors import EXIT_FAILED
 from experiments.schema.measures import MEASURES
@@ -49,17 +48,18 @@ def run(folder_a: Path, folder_b: Path, threshold_percent: float) -> int:
     """Print the comparison of two folders; return 1 if B is worse, or that cannot be ruled out."""
     folders = {"A": store.result_folder(folder_a), "B": store.result_folder(folder_b)}
     unfinished = [name for name, folder in folders.items() if not store.is_finished(folder)]
-    a, b = (Sweep(store.read_runs(folder), folder) for folder in folders.values())
+    a, b = map(Sweep.read, folders.values())
     pair = SweepPair.of(a, b)
-    runs_a, runs_b = pair.runs_to_judge
-    compared = regressions.Comparison.of(runs_a, runs_b, threshold_percent, unfinished)
+    judged_a, judged_b = pair.sweeps_to_judge
+    runs_a, runs_b = judged_a.all_runs, judged_b.all_runs
+    compared = regressions.Comparison.of(judged_a, judged_b, threshold_percent, unfinished)
     console = Terminal(width=_WIDTH)
     for section in (
         _render_header({"A": (a, runs_a), "B": (b, runs_b)}),
         *_render_changes(compared.changes, unknown_code_remark(runs_a, runs_b)),
         *_render_answer(pair),
         *_render_points(compared.points.to_dict("records")),
-        *_render_warnings({"A": runs_a, "B": runs_b}),
+        *_render_warnings({"A": judged_a, "B": judged_b}),
         _render_summary(compared),
     ):
         console.print(section)
@@ -157,10 +157,10 @@ def _format_interval(point: _Point, measure: str) -> str:
     return f"{_change_text(low)} to {_change_text(high)}"
 
 
-def _render_warnings(sides: Mapping[str, pd.DataFrame]) -> Iterator[RenderableType]:
+def _render_warnings(sides: Mapping[str, Sweep]) -> Iterator[RenderableType]:
     """Yield the warnings about each side, and about both together."""
-    labelled_runs = [runs.assign(folder=name) for name, runs in sides.items()]
-    warnings_by_side = {name: at_percentile(check_results(runs)) for name, runs in sides.items()}
+    labelled_runs = [side.all_runs.assign(folder=name) for name, side in sides.items()]
+    warnings_by_side = {name: at_percentile(side.all_warnings) for name, side in sides.items()}
     warnings_by_side["A and B"] = check_comparable(pd.concat(labelled_runs, ignore_index=True))
     for name, warnings in warnings_by_side.items():
         if len(warnings):

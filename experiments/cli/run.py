@@ -47,7 +47,7 @@ def run(
     finished = run_suite(prepared, console, address=address, parallel=parallel)
     sweep = None
     if (finished.folder / store.RUNS_FILE).is_file():
-        sweep = Sweep(store.read_runs(finished.folder), finished.folder)
+        sweep = Sweep.read(finished.folder)
         print_outcome(console, sweep, finished.runs)
     if report:
         _write_report(finished.folder, sweep)

@@ -65,7 +65,7 @@ def run(
     if (other := sweep.other_program()) and not _has_tried(folder, suite, searches):
         other = other._replace(has_answer=False)
     if not sweep.claim_folder(console, other):
-        stored = Sweep(read_runs(folder), folder)
+        stored = Sweep.read(folder)
         print_outcome(console, stored)
         write_report(folder)
         return EXIT_FAILED if stored.points.empty else 0

@@ -36,7 +36,6 @@ from experiments.storage.store import (
     ResultsWriter,
     all_runs,
     encode_suite,
-    read_runs,
 )
 from experiments.storage.table_files import arrow, encode
 from experiments.suite import Suite
@@ -90,7 +89,7 @@ def submit(
     suite, folder = sweep.suite, sweep.folder
     client = connect(destination)
     if not sweep.claim_folder(Terminal(), sweep.other_program()):
-        print_outcome(Terminal(), Sweep(read_runs(folder), folder))
+        print_outcome(Terminal(), Sweep.read(folder))
         return 0 if FinishedSuite.stored_in(folder, suite).has_succeeded else EXIT_FAILED
     with ResultsWriter(folder, suite) as results:
         ask_known_questions(suite, results)

@@ -12,6 +12,7 @@ from typing import NamedTuple
 import pandas as pd
 
 from experiments.analysis.estimates.estimate import Estimate
+from experiments.analysis.sweep_context import SweepContext
 from experiments.analysis.warnings.result_checks import check_results
 from experiments.analysis.warnings.rules import RULES, TOO_SHORT
 from experiments.reproduction import of_paper, of_real_hosts
@@ -83,7 +84,7 @@ def read_main_result(folder: Path, score: Score) -> MainResult:
     return result._replace(
         hosts=hosts,
         peaks=_peaks(points, suite, hosts),
-        warnings=_warnings(runs[suite]) if suite in runs else (),
+        warnings=_warnings(runs[suite], SweepContext.read(folder / suite)) if suite in runs else (),
         other_shares=of_paper.speedups_at_extreme_shares(points, hosts),
     )
 
@@ -111,9 +112,9 @@ def _peaks(points: Points, suite: str, hosts: int) -> dict[str, Point]:
         return {}
 
 
-def _warnings(runs: pd.DataFrame) -> list[str]:
+def _warnings(runs: pd.DataFrame, context: SweepContext) -> list[str]:
     """Return the rules that doubt a throughput. One below its peak is stated as a bound instead."""
-    found = set(check_results(runs[is_valid(runs)])["rule"])
+    found = set(check_results(runs[is_valid(runs)], context)["rule"])
     found.discard(TOO_SHORT)  # It concerns only percentiles.
     rules = {name: rule for name, rule in RULES.items() if name in found}
     return [

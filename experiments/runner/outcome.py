@@ -10,7 +10,7 @@ import pandas as pd
 from msgspec.structs import replace
 from rich.text import Text
 
-from experiments.analysis.last_suite import last_suite
+from experiments.analysis.last_suite import LastSuite
 from experiments.analysis.sweep import Sweep
 from experiments.analysis.sweep_pair import SweepPair
 from experiments.errors import InputError, exporting
@@ -20,8 +20,7 @@ from experiments.schema.peak_roles import AT, TRIAL
 from experiments.schema.questions import reset_settings
 from experiments.schema.rows import IN_LAST_SUITE, Run, runs_in
 from experiments.schema.run_annotations import IMPLIED_OPTIONS, annotation_of
-from experiments.schema.suite_order import baseline_name, in_order
-from experiments.storage import read_notes, store
+from experiments.storage import read_notes
 from experiments.storage.joined_runs import BASELINE_PREFIX
 from experiments.suite import RunConfig, Suite, config_of, describe_point, run_of
 from experiments.terminal import Terminal
@@ -39,7 +38,7 @@ def print_outcome(console: Terminal, sweep: Sweep, runs: pd.DataFrame | None = N
     The warnings cover `runs`, by default all runs of the sweep.
     """
     runs = sweep.all_runs if runs is None else runs
-    for remark in _remarks(sweep.folder, runs):
+    for remark in _remarks(sweep.context.suite, runs):
         console.print(remark, soft_wrap=True)
     print_warnings(console, sweep, runs)
     print_result(console, sweep)
@@ -48,10 +47,10 @@ def print_outcome(console: Terminal, sweep: Sweep, runs: pd.DataFrame | None = N
             print_change(console, SweepPair.of(parent, sweep))
 
 
-def _remarks(folder: Path | None, runs: pd.DataFrame) -> Iterator[Text]:
+def _remarks(stored: LastSuite, runs: pd.DataFrame) -> Iterator[Text]:
     """Yield the settings at the last suite's peaks, and why points fall short of the precision."""
     try:
-        suite = msgspec.convert(last_suite(folder, runs), Suite)
+        suite = msgspec.convert(stored.document, Suite)
     except ValueError:  # The runs can be read without their suite.
         return
     if not (suite.searches_peaks or suite.precision):
@@ -61,7 +60,7 @@ def _remarks(folder: Path | None, runs: pd.DataFrame) -> Iterator[Text]:
         runs.get(IN_LAST_SUITE, default=True) & (runs["peak_role"] != TRIAL) & ~is_of_baseline
     ]
     keys = [key for key in suite.varying_settings if key in runs]
-    rows = runs_in(in_order(runs, [*keys, "arrival_rate_rps", "clients"]))
+    rows = runs_in(stored.order.sort(runs, [*keys, "arrival_rate_rps", "clients"]))
     rows_by_id = {run_of(suite, _point_of(row), row["repeat"]).run_id: row for row in rows}
     points = list(dict.fromkeys(map(_point_of, rows)))
     peaks = [describe_point(suite, at, with_choices=True) for at in points if at.peak_role == AT]
@@ -83,11 +82,11 @@ def _point_of(row: Run) -> RunConfig:
 
 def _parent_of(sweep: Sweep) -> Sweep | None:
     """Return the sweep that this one reruns, unless it has a baseline already. Raise InputError."""
-    if not sweep.folder or baseline_name(sweep.all_runs):
+    if not sweep.folder or sweep.context.baseline.name:
         return None
     if not (name := read_notes(sweep.folder).parent):
         return None
     folder = (Path(os.path.abspath(sweep.folder)).parent / name).resolve()
-    runs = store.read_runs(folder)
-    has_reused_name = runs["started_at"].min() > sweep.all_runs["started_at"].max()
-    return None if has_reused_name else Sweep(runs, folder)
+    parent = Sweep.read(folder)
+    has_reused_name = parent.all_runs["started_at"].min() > sweep.all_runs["started_at"].max()
+    return None if has_reused_name else parent

@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from actors.notation.formatting import round_significant
 from actors.operating_system import expand_home
 from actors.services.kv_filling import filling_requests
-from experiments.analysis.last_suite import last_survey
+from experiments.analysis.last_suite import LastSuite
 from experiments.analysis.reference_rate import reference_order
 from experiments.analysis.sweep import Sweep
 from experiments.errors import InputError
@@ -124,7 +124,8 @@ def load_to_run(path_or_name: str, overrides: Overrides) -> tuple[Suite, list[st
 
 def _with_rate_of(origin: Path, suite: Suite) -> Suite:
     with suppress(ResultsError):  # The folder may have no runs yet.
-        measured_rps = reference_order(Sweep(store.read_runs(origin), origin).runs)[:1]
+        sweep = Sweep.read(origin)
+        measured_rps = reference_order(sweep.runs, sweep.context)[:1]
         # A preferred rate that the peaks ruled out is above the measured one.
         rate_rps = min(filter(None, [*measured_rps, suite.reference_rate_rps]), default=0.0)
         return replace(suite, reference_rate_rps=rate_rps)
@@ -133,7 +134,7 @@ def _with_rate_of(origin: Path, suite: Suite) -> Suite:
 
 def _with_hosts_of(origin: Path, suite: Suite, *, is_quota_given: bool) -> Suite:
     """Return a suite with the request size and the soft quota that its origin's survey chose."""
-    surveyed = replace(suite, survey=last_survey(origin))
+    surveyed = replace(suite, survey=LastSuite.read(origin).survey)
     # The origin's machine may not have allowed the quota that the origin itself preferred.
     quota_cores = (0.0 if is_quota_given else surveyed.quota_cores) or suite.preferred_quota_cores
     base = suite.base | surveyed.surveyed_settings
@@ -143,7 +144,7 @@ def _with_hosts_of(origin: Path, suite: Suite, *, is_quota_given: bool) -> Suite
 def survey_to_continue(folder: Path, suite: Suite) -> Survey | None:
     """Return the survey of a folder that this code continues, if it holds for a suite's hosts."""
     with suppress(ResultsError):  # Whoever opens the folder reports it.
-        survey = last_survey(folder)
+        survey = LastSuite.read(folder).survey
         if survey is None or survey.quota_rule != suite.quota_rule or store.other_code(folder):
             return None
         points = (point for point, _ in suite.described() if point.has_real_hosts)

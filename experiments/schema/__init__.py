@@ -43,15 +43,7 @@ if TYPE_CHECKING:
         records_of,
         runs_in,
     )
-    from experiments.schema.suite_order import (
-        SortKey,
-        baseline_name,
-        differing_limits_ms,
-        in_order,
-        named_by_suite,
-        sort_key,
-        sweep_titles,
-    )
+    from experiments.schema.suite_order import SortKey, SuiteOrder
     from experiments.schema.tables import EVENTS_COLUMNS
     from experiments.schema.validity import is_valid
     from experiments.schema.variants import Variant, has_groups, variant_of, with_variants

@@ -5,23 +5,11 @@ many columns at once.
 """
 
 from collections.abc import Iterable, Mapping
-from typing import Any, Self
+from typing import Any
 
 import numpy as np
 import pandas as pd
 from numpy.typing import NDArray
-
-
-class Attribute(tuple[Any, ...]):
-    """A value for `DataFrame.attrs`, which pandas copies deeply at each step unless told not to."""
-
-    __slots__ = ()
-
-    def __deepcopy__(self, _memo: object) -> Self:
-        return self
-
-    def __reduce__(self) -> tuple[Any, ...]:
-        return tuple, (tuple(self),)  # A pickled table loads without Paxoscope.
 
 
 def values_of(table: pd.DataFrame, keys: Iterable[str]) -> NDArray[np.object_]:
@@ -40,9 +28,7 @@ def with_columns(table: pd.DataFrame, columns: Mapping[str, NDArray[Any]]) -> pd
         keys = [key for key, values in columns.items() if values.dtype == dtype]
         matrix = np.column_stack([columns[key] for key in keys])
         parts.append(pd.DataFrame(matrix, table.index, keys, dtype))
-    whole = pd.concat(parts, axis=1)
-    whole.attrs = table.attrs
-    return whole
+    return pd.concat(parts, axis=1)
 
 
 def with_plain_texts(table: pd.DataFrame) -> pd.DataFrame:

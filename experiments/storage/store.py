@@ -47,7 +47,6 @@ from actors.notation.text_files import STORED_SUITE
 from actors.protocols.clients.regions import normal_form
 from experiments.metrics.failover import without_rounding_errors
 from experiments.metrics.window_latency import PERCENTILES
-from experiments.schema import suite_order
 from experiments.schema.measures import MEASURES
 from experiments.schema.peak_roles import TRIAL
 from experiments.schema.questions import Question
@@ -175,8 +174,6 @@ def read_runs(folder: str | Path) -> pd.DataFrame:
     table = invalidate_other_hardware(table, record.asked - record.replaced.keys())
     is_invalid_trial = (table["peak_role"] == TRIAL) & ~is_valid(table)
     table = table[~table["run_id"].isin(record.replaced) | is_invalid_trial].reset_index(drop=True)
-    with suppress(ValueError):  # The runs can be read without their suite.
-        suite_order.remember(table, read_suite(folder), record.reference_rate_rps)
     return table.assign(**{IN_LAST_SUITE: table["run_id"].isin(record.asked)})
 
 

@@ -86,11 +86,13 @@ if TYPE_CHECKING:
         setting_noun,
         setting_phrase,
         setting_phrases,
+        setting_phrases_among,
         setting_title,
         sized_item,
         unit_label,
         unused_lengths,
         value_texts,
+        value_texts_among,
     )
     from experiments.text.summary import save_summary, stamp_of, summarize
     from experiments.text.text_table import Column, TextTable, group_headings, text_table_of

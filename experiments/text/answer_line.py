@@ -19,7 +19,6 @@ from experiments.analysis.comparison_table.answer_form import (
 from experiments.analysis.comparison_table.marks import Marking
 from experiments.analysis.comparison_table.table import REGION, ComparisonTable, Row
 from experiments.analysis.estimates.ratio import TIE, TIE_SHARE, Ratio, Verdict
-from experiments.schema import suite_order
 from experiments.schema.bottleneck import LOAD_CAUSES, Bottleneck
 from experiments.schema.bottleneck_names import describe_bottleneck
 from experiments.schema.measures import (
@@ -211,9 +210,9 @@ class _Writer:
                 return []
             otherwise = "at their lowest loads"
         elif self._table.p99_limit_ms:
-            own = quoted_limits_phrase(self._table.points, quoted)
+            own = quoted_limits_phrase(self._table.context, quoted)
             return [own or f"at {limit_phrase(self._table.p99_limit_ms)}"]
-        elif is_peak and suite_order.named_by_suite(self._table.points).p99_limit_ms:
+        elif is_peak and self._table.context.suite.p99_limit_ms:
             return ["at the peaks"]  # The rates within the limit are still to come.
         elif MEASURES[measure].compared_at is ComparedAt.RATE_OR_PEAK and is_peak:
             return ["at the highest throughput"]
@@ -228,7 +227,7 @@ class _Writer:
         return key == FOLDER and bool(self._change)
 
     def _side(self, folder: str) -> str:
-        return "before" if folder == suite_order.baseline_name(self._table.points) else "after"
+        return "before" if folder == self._table.context.baseline.name else "after"
 
     def _ratio(self, ratio: Ratio) -> str:
         return ratio_words(ratio, self._marking.in_sentence(ratio))

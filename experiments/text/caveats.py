@@ -28,9 +28,11 @@ from experiments.analysis.estimates.ratio import TIE_SHARE, mixes_quotas
 from experiments.analysis.sweep import Sweep
 from experiments.analysis.warnings.fixes import Fix, PeakSearch, two_digits
 from experiments.analysis.warnings.hardware_rules import MIXED_HARDWARE
-from experiments.analysis.warnings.result_checks import RuleSummary, group_by_rule
+from experiments.analysis.warnings.result_checks import (
+    RuleSummary,
+    group_by_rule_among,
+)
 from experiments.analysis.warnings.rules import ABOUT_LAG, BUSY_MACHINE, RULES, RUN_LONGER
-from experiments.schema import suite_order
 from experiments.schema.bottleneck import Cause, CauseKind, busiest_resource, cause_of, is_queueing
 from experiments.schema.bottleneck_names import short_name
 from experiments.schema.measures import MEDIAN
@@ -129,13 +131,12 @@ def sweep_caveats(sweep: Sweep, table: ComparisonTable) -> list[Caveat]:
 
 def _of_two_limits(table: ComparisonTable) -> list[Caveat]:
     """Return a caveat if a sweep and its baseline have searched different p99 limits."""
-    limits_ms = suite_order.differing_limits_ms(table.points)
+    limits_ms = table.context.differing_limits_ms
     if not (limits_ms and table.p99_limit_ms):
         return []
     *_, current_ms = limits_ms.values()
-    detail = (
-        f"The throughput is {both_limits_phrase(table.points)}, so it has no ratio to the baseline."
-    )
+    limits = both_limits_phrase(table.context)
+    detail = f"The throughput is {limits}, so it has no ratio to the baseline."
     fix = Fix("Rerun the baseline", {"p99_limit_ms": f"{current_ms:g}"})
     return [Caveat("different p99 limits", detail, fix)]
 
@@ -165,7 +166,7 @@ def marked_caveats(
     names = [reason.cause for reason in marked if isinstance(reason.cause, str)]
     measures = {cell.measure for cells in marked.values() for cell in cells}
     summaries = {each.name: each for each in _summaries(sweep, names, measures)}
-    baseline = suite_order.baseline_name(table.points)
+    baseline = table.context.baseline.name
     on_headings = {reason for column in columns for reason in column.shared}
     caveats = []
     for reason in sorted(marked, key=lambda each: ALL_MARKS.index(each.mark)):
@@ -191,7 +192,7 @@ def queueing_caveats(table: ComparisonTable) -> list[Caveat]:
         return []
     detail = "With a saturated resource, latency is just clients / throughput."
     has_peaks = not any(point["faults"] or point["pairing"] == "duet" for point in points)
-    is_auto = suite_order.named_by_suite(table.points).load  # Its open loops have not finished.
+    is_auto = table.context.suite.load  # Its open loops have not finished.
     fix = Fix("Compare at equal load", {"load": AUTO}) if has_peaks and not is_auto else None
     return [Caveat("queueing", detail, fix, scope=Scope.COLUMN)]
 
@@ -217,7 +218,8 @@ def _summaries(
     found = sweep.warnings
     found = found[found["rule"].isin(list(rules)) & found["percentile"].isin(["", *measures])]
     identity = found.columns.intersection(["folder", "run_id", "rule"])
-    return group_by_rule(found.drop_duplicates(list(identity), keep="last"), sweep.runs)
+    found = found.drop_duplicates(list(identity), keep="last")
+    return group_by_rule_among(found, sweep.runs, sweep.context.suite)
 
 
 def _of_warning(summary: RuleSummary, *, names_points: bool) -> Caveat:
@@ -278,7 +280,7 @@ def _of_busy_prices(table: ComparisonTable) -> Caveat:
     detail = f"This ratio includes queueing ({busiest}), and may differ at light load."
     rate_rps = two_digits(BUSY_SHARE * point["arrival_rate_rps"])
     fix = Fix("Use a lower rate", {"reference_rate_rps": rate_rps})
-    is_given = suite_order.named_by_suite(table.points).first_rate_rps
+    is_given = table.context.suite.first_rate_rps
     return Caveat("busy hosts", detail, None if is_given else fix)
 
 
@@ -294,7 +296,9 @@ def _below_peak(points: Sequence[Point], table: ComparisonTable) -> tuple[str, F
     if any(cause_of(point) is Cause.OFFERED_RATE for point in points):
         rate_rps = two_digits(2 * table.points["arrival_rate_rps"].max())
         fix = Fix("Offer more load", {"arrival_rate_rps": rate_rps})
-        return "The system kept up with the offered load.", fix.keeping_axes(table.points)
+        return "The system kept up with the offered load.", fix.keeping_axes(
+            table.points, table.context.suite
+        )
     return "The peak was not reached.", PeakSearch(kept=table.question.varied).fix(points)
 
 

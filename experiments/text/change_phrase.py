@@ -2,12 +2,10 @@
 
 from collections.abc import Sequence
 
-import pandas as pd
-
 from actors.notation.formatting import listed
 from experiments.analysis import regressions
+from experiments.analysis.sweep import Sweep
 from experiments.analysis.variation import LOADS, is_quantity
-from experiments.schema import suite_order
 from experiments.schema.peak_roles import as_asked
 from experiments.schema.points import CHOSEN, FOLDER
 from experiments.text import setting_names
@@ -19,23 +17,26 @@ _NAMED_MAX = 2
 _ENVIRONMENT = {"code": "the code", "versions": "the software versions", "machine": "the machine"}
 
 
-def change_phrase(runs: pd.DataFrame) -> str:
-    """Return a phrase such as "going from 1 to 8 cores", or "" unless the runs have a baseline.
+def change_phrase(sweep: Sweep) -> str:
+    """Return a phrase such as "going from 1 to 8 cores", or "" unless the sweep has a baseline.
 
     It names everything that differs between matching points, so that no single difference is
     credited with the effect of several.
     """
-    baseline = suite_order.baseline_name(runs)
+    runs, baseline = sweep.runs, sweep.context.baseline.name
     if not baseline:
         return ""
-    sides = runs[runs[FOLDER] == baseline], runs[runs[FOLDER] != baseline]
+    sides = (
+        sweep.narrowed(runs[runs[FOLDER] == baseline]),
+        sweep.narrowed(runs[runs[FOLDER] != baseline]),
+    )
     found = differences(*sides)
     # New values on an axis only add points, except that a row summarizes all its loads.
     # A search is named by the settings that it has taken over.
     unsaid = {*regressions.varying_settings(*sides), "tuned"} - {*LOADS}
     settings = [each for each in found if each.is_setting and each.key not in unsaid]
     others = list(dict.fromkeys(_ENVIRONMENT[each.kind] for each in found if not each.is_setting))
-    steps = [_step(each.key, runs, sides) for each in settings]
+    steps = [_step(each.key, sweep, sides) for each in settings]
     clauses = []
     if 0 < len(steps) <= _NAMED_MAX and all(steps):
         clauses.append(f"going {listed(steps)}")
@@ -43,7 +44,7 @@ def change_phrase(runs: pd.DataFrame) -> str:
         others = [*_nouns(settings), *others]
     if others:
         clauses.append(f"changing {listed(others)}")
-    if not clauses and suite_order.differing_limits_ms(runs):
+    if not clauses and sweep.context.differing_limits_ms:
         return "changing the p99 limit"
     return listed(clauses) or "rerunning the sweep"
 
@@ -54,16 +55,16 @@ def _nouns(settings: Sequence[Difference]) -> list[str]:
     return [f"the {each.name}" for each in settings]
 
 
-def _step(key: str, runs: pd.DataFrame, sides: Sequence[pd.DataFrame]) -> str:
+def _step(key: str, sweep: Sweep, sides: Sequence[Sweep]) -> str:
     """Return a step such as "from 1 to 8 cores", or "" unless each side has one given value."""
-    (before, *more), (after, *further) = (set(as_asked(each)[key]) for each in sides)
+    (before, *more), (after, *further) = (set(as_asked(each.all_runs)[key]) for each in sides)
     if more or further or (key in LOADS and CHOSEN in (before, after)):
         return ""
     values = before, after
-    phrases = setting_names.setting_phrases(key, values, runs["service"], runs)
+    phrases = setting_names.setting_phrases_among(key, values, sweep.runs, sweep.context.baseline)
     start, end = phrases[before], phrases[after]
     if all(is_quantity(key, value) for value in values):  # The setting is named only once.
-        texts = setting_names.value_texts(key, values, runs)
+        texts = setting_names.value_texts_among(key, values, sweep.runs, sweep.context.baseline)
         if end.startswith(texts[after]):
             start = texts[before].removesuffix(shared_unit(key, [*texts.values()]))
         else:

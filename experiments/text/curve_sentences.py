@@ -9,7 +9,6 @@ from experiments.analysis.curves.curve import is_sustained
 from experiments.analysis.curves.median_lead import MedianLead
 from experiments.schema.measures import MEASURES, MEDIAN, THROUGHPUT
 from experiments.schema.points import FOLDER
-from experiments.schema.suite_order import baseline_name, named_by_suite
 from experiments.text.names import Names
 from experiments.text.numbers import cell_words, measure_name
 
@@ -46,12 +45,12 @@ def curve_sentences(table: ComparisonTable, answer: Answer | None) -> Iterator[s
 
 def _has_only_curves(table: ComparisonTable) -> bool:
     """Return whether only the protocol varies, in a sweep and in its baseline, if it has one."""
-    return not table.keys or (table.keys == [FOLDER] and bool(baseline_name(table.points)))
+    return not table.keys or (table.keys == [FOLDER] and bool(table.context.baseline.name))
 
 
 def _curve_name(table: ComparisonTable, row: Row) -> str:
     name = Names(table).contender(row.contender)
-    is_baseline = FOLDER in row.settings and row.settings[FOLDER] == baseline_name(table.points)
+    is_baseline = FOLDER in row.settings and row.settings[FOLDER] == table.context.baseline.name
     return f"{name} (baseline)" if is_baseline else name
 
 
@@ -61,7 +60,7 @@ def _lower_median(table: ComparisonTable, row: Row) -> Iterator[str]:
         return
     winner = row if lead.is_first else row.baseline
     # A user's own rates may end far below the peak.
-    is_whole = not named_by_suite(table.points).gives_rates
+    is_whole = not table.context.suite.gives_rates
     sustained_rps = [point["arrival_rate_rps"] for point in winner.curve.sustained]
     where = _where_lower(lead, covers_winner=is_whole and lead.shared_rps == sustained_rps)
     names, count = Names(table), len(lead.lower_rps)

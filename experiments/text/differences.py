@@ -8,12 +8,14 @@ import pandas as pd
 
 from actors.notation.formatting import counted, joined
 from experiments.analysis import regressions
+from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import Baseline
 from experiments.analysis.sweep_pair import SweepPair
 from experiments.analysis.variation import only_follows, without_implied
-from experiments.schema import suite_order
 from experiments.schema.peak_roles import RATE, as_asked
 from experiments.schema.points import POINT
 from experiments.schema.rows import runs_in
+from experiments.schema.suite_order import SuiteOrder
 from experiments.suite.derived import FOLLOWERS
 from experiments.suite.run_config import config_of
 from experiments.suite.scope import applies
@@ -69,8 +71,9 @@ class PairText(NamedTuple):
 
 def pair_text(pair: SweepPair) -> PairText:
     """Describe how a sweep differs from its baseline."""
-    sides = pair.baseline.sweep.runs, pair.current.sweep.runs
-    found, unknown_code = differences(*sides), unknown_code_remark(*sides)
+    baseline, current = pair.baseline.sweep, pair.current.sweep
+    found = differences(baseline.counted, current.counted)
+    unknown_code = unknown_code_remark(baseline.runs, current.runs)
     matched, total = pair.point_counts
     if pair.obstacle:
         remark = pair.obstacle
@@ -90,8 +93,8 @@ def unknown_code_remark(baseline: pd.DataFrame, current: pd.DataFrame) -> str:
     return "Both sweeps ran uncommitted code, which may differ." if is_unknown else ""
 
 
-def differences(baseline: pd.DataFrame, current: pd.DataFrame) -> list[Difference]:
-    """Describe the `regressions.changes` between two run tables, and any changed axes.
+def differences(baseline: Sweep, current: Sweep) -> list[Difference]:
+    """Describe the `regressions.changes` between two sweeps, and any changed axes.
 
     A change that reads the same on both sides is left out. Two searches that have tuned different
     settings are an example: those settings are listed.
@@ -115,13 +118,13 @@ def shared_unit(key: str, texts: Sequence[str]) -> str:
     return f" {unit}" if unit and not others and setting_names.unit_label(key) else ""
 
 
-def _of_settings(
-    keys: Sequence[str], baseline: pd.DataFrame, current: pd.DataFrame
-) -> Iterator[Difference]:
+def _of_settings(keys: Sequence[str], baseline: Sweep, current: Sweep) -> Iterator[Difference]:
     sides = [
-        as_asked(runs).assign(seed=runs["seed"] - runs["repeat"]) for runs in (baseline, current)
+        as_asked(runs).assign(seed=runs["seed"] - runs["repeat"])
+        for runs in (baseline.all_runs, current.all_runs)
     ]
-    both = suite_order.concatenated(sides)
+    both = pd.concat(sides)
+    order = SuiteOrder.joined(side.context.suite.order for side in (baseline, current))
     if not (_has_given_rates(baseline) or _has_given_rates(current)):
         keys = [key for key in keys if key != "arrival_rate_rps"]
     changed = [
@@ -133,10 +136,13 @@ def _of_settings(
         and not _has_only_followed(key, both)
     ]
     for key in without_implied(both, changed):
-        texts = setting_names.value_texts(key, both[key].unique().tolist(), both)
-        order = suite_order.sort_key(both, key)
+        texts = setting_names.value_texts_among(key, both[key].unique().tolist(), both, Baseline())
         before, after = (
-            list(dict.fromkeys(texts[value] for value in sorted(set(runs[key]), key=order)))
+            list(
+                dict.fromkeys(
+                    texts[value] for value in sorted(set(runs[key]), key=order.sort_key(key))
+                )
+            )
             for runs in sides
         )
         unit = shared_unit(key, [*before, *after]) if before != after else ""
@@ -144,17 +150,18 @@ def _of_settings(
         yield Difference(_SETTING, key, name, _listed(before, unit), _listed(after, unit) + unit)
 
 
-def _of_limits(baseline: pd.DataFrame, current: pd.DataFrame) -> Difference:
-    limits_ms = [suite_order.searched_limit_ms(runs) for runs in (baseline, current)]
+def _of_limits(baseline: Sweep, current: Sweep) -> Difference:
+    limits_ms = [side.context.suite.searched_limit_ms for side in (baseline, current)]
     before, after = (f"{each:,g} ms" if each else "none" for each in limits_ms)
     if all(limits_ms):
         before = before.removesuffix(" ms")
     return Difference(_SETTING, regressions.P99_LIMIT, "p99 limit", before, after)
 
 
-def _has_given_rates(runs: pd.DataFrame) -> bool:
+def _has_given_rates(sweep: Sweep) -> bool:
     """Return whether the user has chosen a request rate, rather than `load = "auto"`."""
-    is_given = (runs["peak_role"] != RATE) | suite_order.named_by_suite(runs).gives_rates
+    runs = sweep.all_runs
+    is_given = (runs["peak_role"] != RATE) | sweep.context.suite.gives_rates
     return bool(runs.loc[is_given, "arrival_rate_rps"].any())
 
 

@@ -86,4 +86,4 @@ def count_words(text: str) -> int:
 def _answer_line(sweep: Sweep, table: ComparisonTable, found: Answer | None) -> str:
     if (ratio_map := RatioMap.of(table)) and (ranges := ratio_map.answer()):
         return MapTexts(ratio_map).answer_line(ranges)
-    return answer_line(table, found, change_phrase(sweep.runs)) if found else ""
+    return answer_line(table, found, change_phrase(sweep)) if found else ""

@@ -5,7 +5,6 @@ from collections.abc import Iterator, Sequence
 from actors.notation.formatting import MISSING_VALUE
 from experiments.analysis.comparison_table.marks import Reason
 from experiments.analysis.comparison_table.table import ComparisonTable, Row
-from experiments.analysis.curves.operating_point import OperatingPoint
 from experiments.analysis.warnings.fixes import Fix
 from experiments.schema.measures import MEDIAN
 from experiments.text.caveats import Caveat, Scope
@@ -39,7 +38,7 @@ def _of_row(table: ComparisonTable, row: Row) -> Iterator[Caveat]:
 def _of_missed_limit(table: ComparisonTable, limit_ms: float) -> Caveat:
     missing = (row for row in table.rows if row.misses_limit and row.p99_limit_ms == limit_ms)
     lowest_rps = min(row.points[0]["arrival_rate_rps"] for row in missing)
-    is_searched = table.operating_point == OperatingPoint.of_suite(table.points)
+    is_searched = table.operating_point == table.context.suite_point(table.points)
     return Caveat(
         f"no measured rate meets {limit_phrase(limit_ms)}",
         f"Rates below {lowest_rps:,g} requests/s were not measured.",

@@ -8,7 +8,6 @@ from experiments.analysis.comparison_table.dimensions import letters, repeats_pr
 from experiments.analysis.comparison_table.table import ComparisonTable, Row, Values
 from experiments.analysis.estimates.ratio import Ratio
 from experiments.analysis.variation import is_quantity
-from experiments.schema import suite_order
 from experiments.schema.points import CHOSEN, FOLDER
 from experiments.schema.rows import Point, cell
 from experiments.storage.presentations import protocol_name
@@ -35,7 +34,9 @@ class Names:
     def value(self, row: Row, key: str) -> str:
         """Return a row's value of a setting, as shown below its heading."""
         if key not in self._texts:
-            self._texts[key] = setting_names.value_texts(key, self._values(key), self._table.points)
+            self._texts[key] = setting_names.value_texts_among(
+                key, self._values(key), self._table.points, self._table.context.baseline
+            )
         return self._texts[key][row.settings[key]]
 
     def companions(self, row: Row, key: str) -> str:
@@ -45,19 +46,19 @@ class Names:
     def tuned(self, row: Row) -> str:
         """Return the settings of a row that a search has chosen, apart from its load."""
         keys = [key for key in row.highest["tuned"].split() if key != self._table.question.load]
-        named = suite_order.named_by_suite(self._table.points)
-        if named.load:  # `tune` has chosen among the axes, and peak searches everything else.
+        suite = self._table.context.suite
+        if suite.load:  # `tune` has chosen among the axes, and peak searches everything else.
             # A `window` axis stands for the window that pilots were not free to choose.
             windows = {*WINDOWS} - {*row.highest["planned"].split()}
-            axes = {*named.axes} - {*WINDOWS} | (windows if {*WINDOWS} & {*named.axes} else set())
+            axes = {*suite.axes} - {*WINDOWS} | (windows if {*WINDOWS} & {*suite.axes} else set())
             keys = [key for key in keys if key in axes]
         return self._listed(row.highest, keys)
 
     def phrase(self, key: str, value: Any) -> str:
         """Return a phrase for a setting's value that needs no heading."""
         if key not in self._phrases:
-            self._phrases[key] = setting_names.setting_phrases(
-                key, self._values(key), self._services, self._table.points
+            self._phrases[key] = setting_names.setting_phrases_among(
+                key, self._values(key), self._table.points, self._table.context.baseline
             )
         return self._phrases[key][value]
 
@@ -132,7 +133,7 @@ class Names:
             base = self.phrase(subject, origin.settings[subject])
             if setting_names.unit_label(subject):
                 base = self.briefly(origin, subject)
-            if subject == FOLDER and suite_order.baseline_name(table.points):
+            if subject == FOLDER and table.context.baseline.name:
                 base = "baseline"
             yield base, partial(table.against_first, measure=measure)
 

@@ -20,7 +20,6 @@ from experiments.schema.measures import MEDIAN, THROUGHPUT
 from experiments.schema.peak_roles import AT
 from experiments.schema.points import FOLDER
 from experiments.schema.rows import Point, cell
-from experiments.schema.suite_order import baseline_name, named_by_suite
 from experiments.text.names import Names
 from experiments.text.tags import Tag
 
@@ -32,7 +31,7 @@ _ALL_LINKS = (*LINKS, Cause.CLIENT_LINK)
 
 def missed_bottleneck(table: ComparisonTable) -> str:
     """Say what limited the peaks, if it is not what `fills_cpu` or `fills_link` asks about."""
-    asked = named_by_suite(table.points)
+    asked = table.context.suite
     if not (asked.fills_cpu or asked.fills_link):
         return ""
     wanted = [*OF_CPU * asked.fills_cpu, *_ALL_LINKS * asked.fills_link]
@@ -101,7 +100,7 @@ def link_capacity_tags(table: ComparisonTable) -> Iterator[Tag]:
 
 def _with_peaks(table: ComparisonTable) -> list[Row]:
     """Return the rows whose peak was measured, without those of a baseline sweep."""
-    baseline = baseline_name(table.points)
+    baseline = table.context.baseline.name
     rows = (row for row in table.rows if not baseline or row.peak.point.get(FOLDER) != baseline)
     return [row for row in rows if row.peak.point["peak_role"] == AT]
 

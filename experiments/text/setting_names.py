@@ -14,9 +14,9 @@ from actors.notation.formatting import format_value, listed
 from actors.protocols.speeds import parse_slow_hosts
 from actors.protocols.traits import Label
 from actors.simulation.host_simulator import DISK_SYNC_MAX_S
+from experiments.analysis.sweep_context import Baseline
 from experiments.schema.points import CHOSEN, FOLDER, has_symmetric_links
 from experiments.schema.rows import RunOrPoint
-from experiments.schema.suite_order import sweep_titles
 from experiments.storage.presentations import protocol_name
 from experiments.suite import AUTO
 from experiments.suite.links import UPLINK
@@ -109,19 +109,21 @@ def unit_label(key: str) -> str:
     return name if name == "bytes" else _UNITS.get(name, "")
 
 
-def value_texts(
-    key: str, values: Iterable[Any], points: pd.DataFrame | None = None
-) -> dict[Any, str]:
-    """Format each value of a setting with its unit. No two texts are equal.
-
-    `points` give the context for a value whose meaning depends on other settings.
-    """
+def value_texts(key: str, values: Iterable[Any]) -> dict[Any, str]:
+    """Format each value of a setting with its unit. No two texts are equal."""
     if key == "faults":
         return schedule_names(values)
-    texts = {value: _value_text(key, value) for value in values}
-    if key == FOLDER and points is not None:
-        texts |= {name: text for name, text in _sweep_labels(points).items() if name in texts}
-    if key == "case" and points is not None and "suite" in points:
+    return {value: _value_text(key, value) for value in values}
+
+
+def value_texts_among(
+    key: str, values: Iterable[Any], points: pd.DataFrame, baseline: Baseline
+) -> dict[Any, str]:
+    """Like `value_texts`, for values of a sweep, whose meaning may depend on its other settings."""
+    texts = value_texts(key, values)
+    if key == FOLDER:
+        texts |= {name: text for name, text in _sweep_labels(baseline).items() if name in texts}
+    if key == "case" and "suite" in points:
         suites = set(points["suite"])
         texts |= {
             case: label
@@ -130,26 +132,33 @@ def value_texts(
         }
     if 0 in texts and _label(key, points) is LINK_RATE:
         texts[0] = "unlimited links"
-    if key == "disk" and "none" in texts and points is not None:
+    if key == "disk" and "none" in texts:
         texts["none"] = _storage_without_preset(points) or texts["none"]
-    if points is not None:
-        texts |= {
-            value: text for value, text in unused_lengths(key, points).items() if value in texts
-        }
-    return texts
+    unused = unused_lengths(key, points)
+    return texts | {value: text for value, text in unused.items() if value in texts}
 
 
 def setting_phrases(
-    key: str,
-    values: Iterable[Any],
-    services: Iterable[str] = (),
-    points: pd.DataFrame | None = None,
+    key: str, values: Iterable[Any], services: Iterable[str] = ()
 ) -> dict[Any, str]:
     """Return a phrase for each value of a setting that is clear without a heading."""
-    services = set(services)
+    return _phrases(key, value_texts(key, values), set(services), _label(key, None))
+
+
+def setting_phrases_among(
+    key: str, values: Iterable[Any], points: pd.DataFrame, baseline: Baseline
+) -> dict[Any, str]:
+    """Like `setting_phrases`, with the texts of `value_texts_among`."""
+    texts = value_texts_among(key, values, points, baseline)
+    return _phrases(key, texts, set(points.get("service", ())), _label(key, points))
+
+
+def _phrases(
+    key: str, texts: Mapping[Any, str], services: set[str], label: Label
+) -> dict[Any, str]:
     words = {"noun": setting_noun(key, services), "item": sized_item(services)}
     result = {}
-    for value, text in value_texts(key, values, points).items():
+    for value, text in texts.items():
         if (key, value) in _SPECIAL_VALUES:
             result[value] = text
         elif (key, value) in _OWN_PHRASES:
@@ -158,7 +167,7 @@ def setting_phrases(
             result[value] = f"{words['noun']} {text}"
         else:
             ending = "" if value == 1 else "s"
-            result[value] = _label(key, points).phrase.format(value=text, s=ending, **words)
+            result[value] = label.phrase.format(value=text, s=ending, **words)
     return result
 
 
@@ -201,9 +210,9 @@ def _label(key: str, points: pd.DataFrame | None) -> Label:
     return Label("Sweep" if key == FOLDER else key.replace("_", " ").capitalize(), "{value}")
 
 
-def _sweep_labels(points: pd.DataFrame) -> dict[str, str]:
+def _sweep_labels(baseline: Baseline) -> dict[str, str]:
     """Return the titles of two compared sweeps by folder, or their roles if a title is long."""
-    titles = {name: format_value(title) for name, title in sweep_titles(points).items()}
+    titles = {name: format_value(title) for name, title in baseline.titles.items()}
     if all(len(title) <= _TITLE_LENGTH_MAX for title in titles.values()):
         return titles
     return dict(zip(titles, ("baseline", "this sweep"), strict=True))

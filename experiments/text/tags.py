@@ -11,7 +11,6 @@ from actors.notation.formatting import counted, format_rounded, listed
 from actors.protocols.config import CPU_COSTS
 from experiments.analysis.comparison_table.table import ComparisonTable
 from experiments.analysis.estimates.ratio import TIE_SHARE
-from experiments.analysis.last_suite import last_survey
 from experiments.analysis.real_cores import CoreKind, cores_by_kind, has_lifted_quota
 from experiments.analysis.regions import place_in_regions
 from experiments.analysis.sweep import Sweep
@@ -284,7 +283,7 @@ def _outcomes(runs: pd.DataFrame, *, is_undecided: bool) -> Iterator[Tag]:
 
 def slower_nodes(sweep: Sweep) -> Iterator[Tag]:
     """Yield a tag for each node whose link the sweep's survey has found to be slower."""
-    survey = last_survey(sweep.folder, sweep.all_runs)
+    survey = sweep.context.suite.survey
     for link, share in slower_links(survey.links if survey else ()):
         yield Tag(f"slow link at {link.address}", "warning", slower_link_sentence(link, share))
 

@@ -260,7 +260,7 @@ class _Columns:
                 is_first = False
 
     def _setting(self, key: str) -> Column:
-        limits = own_limit_phrases(self._table.points) if key == FOLDER else {}
+        limits = own_limit_phrases(self._table.context) if key == FOLDER else {}
 
         def write(row: Row) -> Text:
             notes = [self._names.companions(row, key), limits.get(row.settings[key])]

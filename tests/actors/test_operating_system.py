@@ -17,6 +17,7 @@ import pytest
 
 from actors import operating_system
 from actors.cluster.inventory import this_node
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.analysis.warnings.result_checks import check_results
 from experiments.storage import store
 from experiments.storage.environment import ROOT
@@ -239,7 +240,7 @@ def test_a_soft_quota_works_without_linux_but_warns_of_sleeping_cores(tmp_path: 
     without_linux(tmp_path, "run s.toml --no-report")
     runs = store.read_runs(tmp_path / "results" / "s")
     assert runs["cpu_cores_leader_host"].item() == pytest.approx(0.05, rel=0.1)
-    assert "sleeping-cores" in set(check_results(runs)["rule"])
+    assert "sleeping-cores" in set(check_results(runs, NO_SUITE)["rule"])
 
 
 WITH_REAPER = """

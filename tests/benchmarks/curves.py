@@ -18,6 +18,7 @@ from msgspec.structs import replace
 
 import paxoscope
 from experiments.analysis.reference_rate import reference_order
+from experiments.analysis.sweep_context import SweepContext
 from experiments.runner.planning.windows import free_windows
 from experiments.schema.measures import MEDIAN, P99
 from experiments.schema.rows import Run, as_run, cell, runs_in
@@ -39,8 +40,9 @@ def main() -> None:
         started_s, settings = time.monotonic(), generated(seed)
         print(f"{seed}: {settings}", flush=True)
         with tempfile.TemporaryDirectory() as folder:
-            runs = sweep(Path(folder), settings).runs
-            rate_rps = reference_order(runs)[0]
+            results = sweep(Path(folder), settings)
+            runs = results.runs
+            rate_rps = reference_order(runs, SweepContext.read(results.folder))[0]
             curves = runs_in(runs[runs["peak_role"] == "rate"].sort_values("arrival_rate_rps"))
         light = [run for run in curves if run["arrival_rate_rps"] == rate_rps]
         lighter = [at_a_tenth(run) for run in light]

@@ -32,6 +32,7 @@ from actors.protocols.registry import PROTOCOLS
 from actors.protocols.types import NodeId
 from actors.services.registry import SERVICES
 from experiments.analysis.estimates.points import aggregate_repeats
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.analysis.warnings.result_checks import check_results
 from experiments.metrics.run_result import RunResult, to_tables
 from experiments.runner.on_ray.ray_connection import RayConnection
@@ -254,7 +255,7 @@ def results_of_many() -> None:
             with print_duration("points and their medians"):
                 aggregate_repeats(table)
             with print_duration("warnings"):
-                check_results(table)
+                check_results(table, NO_SUITE)
             size = (folder / store.RUNS_FILE).stat().st_size
             print_value(f"the table of {count:,} runs, on disk", size / 1e3, "kB")
             print_value("memory so far, at most", getrusage(RUSAGE_SELF).ru_maxrss / 1e3, "MB")

@@ -21,7 +21,6 @@ from dashboards.app import server
 from dashboards.app.result_index import ResultIndex
 from dashboards.app.sweep_routes import PATH
 from experiments.analysis.sweep import Sweep
-from experiments.storage import store
 from experiments.text.summary import SUMMARY_FILE, save_summary, stamp_of, summarize
 from tests.dashboards.app.browsing import chromium, open_site
 from tests.support.results.folders import write_results
@@ -50,7 +49,7 @@ def make(root: Path, sweeps: int) -> None:
     """Write result folders with their summaries. Only the first has the tables of its runs."""
     first = root / "sweep-0"
     write_results(first, sweep_of(speedup_by_hosts, replicas=[3, 5], clients=[3, 6, 12, 24]))
-    save_summary(first, summarize(Sweep(store.read_runs(first), first), stamp_of(first)))
+    save_summary(first, summarize(Sweep.read(first), stamp_of(first)))
     for number in range(1, sweeps):
         shutil.copytree(first, root / f"sweep-{number}", ignore=shutil.ignore_patterns("run-*"))
 

@@ -13,7 +13,12 @@ import pytest
 
 from dashboards.summary import findings_of
 from experiments.analysis.sweep import Sweep
-from experiments.analysis.warnings.result_checks import at_percentile, check_results, group_by_rule
+from experiments.analysis.sweep_context import NO_SUITE, SweepContext
+from experiments.analysis.warnings.result_checks import (
+    at_percentile,
+    check_results,
+    group_by_rule_among,
+)
 from experiments.storage import store
 from experiments.terminal import Terminal
 from experiments.text.methods.paragraph import methods_paragraph
@@ -44,15 +49,18 @@ def test_released_results_read_as_in_their_golden_file(
     name: str, golden: Golden, tmp_path: Path
 ) -> None:
     folder = Path(shutil.copytree(RELEASED / name, tmp_path / name))
-    runs = store.read_runs(folder)
+    runs, context = store.read_runs(folder), SweepContext.read(folder)
     sections = {
-        f"Table: {case}": table_of(Sweep(rows, folder)) for case, rows in runs.groupby("case")
+        f"Table: {case}": table_of(Sweep(rows, context, folder))
+        for case, rows in runs.groupby("case")
     }
     sections["Warnings"] = "\n".join(
         f"{each.name}: {each.text}"
-        for each in group_by_rule(at_percentile(check_results(runs)), runs)
+        for each in group_by_rule_among(
+            at_percentile(check_results(runs, context)), runs, context.suite
+        )
     )
-    sections["Methods"] = methods_paragraph(runs, PLAIN, folder)
+    sections["Methods"] = methods_paragraph(runs, context, PLAIN, folder)
     golden(f"{name}.txt", as_file(sections))
 
 
@@ -60,5 +68,5 @@ def test_a_comparison_of_peaks_reads_as_in_its_golden_file(golden: Golden) -> No
     """The released results have no peaks."""
     runs = at_peak(runs_of(clients=(3, 1000, 16_000), replicas=(3, 5), repeats=1))
     busiest = runs["protocol"].map({"jpaxos": "CPU of the leader", "spaxos": "CPU of every host"})
-    sweep = Sweep(runs.assign(busiest_resource=busiest))
+    sweep = Sweep(runs.assign(busiest_resource=busiest), NO_SUITE)
     golden("peaks.txt", as_file({"Table": table_of(sweep), "Findings": repr(findings_of(sweep))}))

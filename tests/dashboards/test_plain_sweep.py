@@ -12,6 +12,7 @@ from dashboards.export import captions
 from dashboards.figures import headline
 from dashboards.figures.throughput import has_workloads
 from experiments.analysis import Sweep
+from experiments.analysis.sweep_context import SweepContext
 from experiments.schema import at_rates
 from tests.support.fake_real_hosts import FakeRealHosts
 
@@ -27,7 +28,7 @@ def laptop(tmp_path):
 
 def test_a_caption_states_only_the_hosts_of_its_figure(laptop):
     results = laptop.run(None, **BOTH)
-    sweep = Sweep(results.runs, results.folder)
+    sweep = Sweep(results.runs, SweepContext.read(results.folder), results.folder)
 
     of_peaks, of_price = (
         captions.of_sweep_figure(plot, results.figure(plot.__name__), sweep)

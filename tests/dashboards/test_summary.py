@@ -4,12 +4,13 @@ import pandas as pd
 
 from dashboards.summary import Findings, findings_of
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE
 from tests.support.facts import facts, numbers
 from tests.support.sweeps import speedup_by_hosts, sweep_of
 
 
 def findings_in(runs: pd.DataFrame) -> Findings:
-    return findings_of(Sweep(runs))
+    return findings_of(Sweep(runs, NO_SUITE))
 
 
 def test_each_row_is_a_fact_and_the_comparison_has_the_largest_speedup() -> None:

@@ -5,6 +5,7 @@ import pytest
 from msgspec.structs import replace
 
 from experiments.analysis.real_hardware import RealHardware
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.analysis.warnings.result_checks import check_results
 from experiments.metrics.bottlenecks.detection import limited_by
 from experiments.metrics.bottlenecks.unequal_hosts import utilization_by_host
@@ -45,7 +46,7 @@ def table(*runs, **columns) -> pd.DataFrame:
 
 
 def rules(runs: pd.DataFrame) -> set[str]:
-    return set(check_results(runs)["rule"])
+    return set(check_results(runs, NO_SUITE)["rule"])
 
 
 @pytest.mark.parametrize(
@@ -114,7 +115,7 @@ def test_sleeping_cores_get_a_warning() -> None:
 def test_a_pair_is_marked_if_the_machines_speed_differed(other, probe_ms, is_marked) -> None:
     run, _ = measured(case="S")
     runs = table(run, run | other | {"run_id": "other"}, speed_probe_ms=[1.0, probe_ms])
-    found = check_results(runs)
+    found = check_results(runs, NO_SUITE)
     assert (found["rule"] == "changing-speed").sum() == 2 * is_marked
 
 
@@ -123,7 +124,7 @@ def test_only_runs_at_the_same_value_of_an_axis_are_a_pair() -> None:
     runs = [
         run | {"protocol": name, "clients": n} for n in (10, 20) for name in ("spaxos", "jpaxos")
     ]
-    found = check_results(table(*runs, run_id=list("abcd"), speed_probe_ms=[1, 1, 2, 3]))
+    found = check_results(table(*runs, run_id=list("abcd"), speed_probe_ms=[1, 1, 2, 3]), NO_SUITE)
     assert set(found.loc[found["rule"] == "changing-speed", "run_id"]) == {"c", "d"}
 
 

@@ -8,6 +8,7 @@ import paxoscope
 from dashboards.figures.selection.choices import further_figures
 from dashboards.report import suite_report
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import SweepContext
 from experiments.suite.subjects import description_of
 from experiments.text.headline import count_words
 from paxoscope._results import Results
@@ -63,7 +64,7 @@ def test_the_first_screen_is_two_figures_a_table_and_at_most_40_words(
     with open_site(browser, results.folder.parent) as site:
         site.page.set_viewport_size(SCREEN)
         page = site.open("/")
-        sweep = Sweep(results.runs, results.folder)
+        sweep = Sweep(results.runs, SweepContext.read(results.folder), results.folder)
         if further_figures(sweep, sweep.table()):  # They arrive later, and must not count.
             expect(page.locator("#further-figures .gtitle").first).to_be_attached()
         assert_first_screen(page)

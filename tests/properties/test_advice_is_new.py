@@ -4,8 +4,13 @@ import pandas as pd
 import pytest
 
 from dashboards.app.form.fields import FIELDS
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.analysis.warnings import result_checks
-from experiments.analysis.warnings.result_checks import at_percentile, check_results, group_by_rule
+from experiments.analysis.warnings.result_checks import (
+    at_percentile,
+    check_results,
+    group_by_rule_among,
+)
 from experiments.analysis.warnings.rules import RULES
 from experiments.suite import load_suite
 from tests.properties.drawn import Draw, brief, row
@@ -21,7 +26,9 @@ WITH_PROPOSALS = [
 
 def fixes(runs: pd.DataFrame) -> dict[str, dict[str, object]]:
     """Return the change that each warning proposes, by rule."""
-    summaries = group_by_rule(at_percentile(check_results(runs)), runs)
+    summaries = group_by_rule_among(
+        at_percentile(check_results(runs, NO_SUITE)), runs, NO_SUITE.suite
+    )
     return {each.name: dict(each.fix.change) if each.fix else {} for each in summaries}
 
 

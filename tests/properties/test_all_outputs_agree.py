@@ -17,6 +17,7 @@ from experiments.analysis.estimates.estimate import AT_LEAST
 from experiments.analysis.estimates.points import summarise
 from experiments.analysis.regressions import compare
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import SweepContext
 from experiments.runner.tuning import TuningTrial
 from experiments.suite.run_config import RunConfig
 from experiments.text.text_table import text_table_of
@@ -29,11 +30,11 @@ P99 = "latency_ms_p99"
 def shown(results: Results) -> dict[str, str]:
     """Return the 99th percentile of a single point in each output, as plain text."""
     runs, index, name = results.runs, ResultIndex(results.folder.parent), [results.folder.name]
-    sweep = Sweep(runs, results.folder)
+    sweep = Sweep(runs, SweepContext.read(results.folder), results.folder)
     table = sweep.table(measure="throughput_rps")  # A latency table has one row per region.
     first_screen = text_table_of(sweep, table, 1)
     at = [column.measure for column in first_screen.columns].index(P99)
-    report = run_table(runs, results.warnings)
+    report = run_table(runs, results.warnings, sweep.context)
     rows = runs_page.table_rows(index, name)
     columns = runs_page.columns(index, RunsState(tuple(name)))
     csv = pd.read_csv(io.StringIO(runs_page.as_text(rows, columns, "csv"))).iloc[0]
@@ -45,7 +46,7 @@ def shown(results: Results) -> dict[str, str]:
         "its CSV": AT_LEAST * bool(csv.get("p99 (ms), is lower bound"))
         + format_significant(csv["p99 (ms)"]),
         "paper": _cell(latex_with_notes(sweep, table), "Latency p99|99th percentile latency"),
-        "compare": compare(runs, runs)[f"{P99}_b_text"][0],
+        "compare": compare(sweep, sweep)[f"{P99}_b_text"][0],
     }
     return {name: _plain(text, csv["p99 (ms)"]) for name, text in texts.items()}
 

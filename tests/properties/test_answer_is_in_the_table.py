@@ -13,8 +13,10 @@ import pytest
 
 from experiments.analysis.comparison_table.frame import as_frame
 from experiments.analysis.comparison_table.marks import most_serious
+from experiments.analysis.comparison_table.question import Question
 from experiments.analysis.comparison_table.table import ComparisonTable
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.text.headline import headline_of
 from tests.properties.drawn import Draw, stored
 from tests.support.sweeps import analysed, speedup_by_hosts, sweep_of, without_noise
@@ -54,9 +56,9 @@ _RANGE = (
 class Reader:
     """Asserts that each form of a line holds for the rows of a table."""
 
-    def __init__(self, table: pd.DataFrame, by_load: pd.DataFrame) -> None:
-        self.table, self.by_load = table, by_load
-        self.subject, self.measure = table.attrs["subject"], table.attrs["measure"]
+    def __init__(self, table: pd.DataFrame, by_load: pd.DataFrame, question: Question) -> None:
+        self.table, self.by_load, self.question = table, by_load, question
+        self.subject, self.measure = question.subject, question.measure
         self.baseline = table["protocol"][0]
 
     def read(self, line: str) -> str:
@@ -130,7 +132,7 @@ class Reader:
         row = self.row(who, place)
         assert_shows(text, row[self.measure] / self.row(base, place)[self.measure])
         marks = row["vs_protocol_marks"]  # A tag may stand in for the dagger.
-        if self.measure == self.table.attrs["measure"]:
+        if self.measure == self.question.measure:
             signs = (most_serious(each) for each in (marks, marks.strip("†")))
             assert "".join(marks_of(text)) in (re.sub("[?†]", "≈", each) for each in signs)
         return str(row["vs_protocol_direction"])
@@ -269,11 +271,11 @@ def drawn_sweep(draw: Draw) -> Sweep:
         return {"throughput_rps": 4321 * size, **latencies, **others}
 
     runs = sweep_of(results, **axes).assign(faults=draw.choice(("", "", "", "1 kill host 0")))
-    return Sweep(runs if draw.chance(0.2) else without_noise(runs))
+    return Sweep(runs if draw.chance(0.2) else without_noise(runs), NO_SUITE)
 
 
 def reader_of(table: ComparisonTable) -> Reader:
-    return Reader(as_frame(table), as_frame(table, by_load=True))
+    return Reader(as_frame(table), as_frame(table, by_load=True), table.question)
 
 
 def form_of(sweep: Sweep, measure: str = "") -> str:
@@ -302,8 +304,10 @@ def test_the_answer_of_a_simulated_sweep_is_in_its_table(draw: Draw, tmp_path: P
     _, results = stored(
         tmp_path, base | {"warmup_s": 0.3, "duration_s": 1.5}, axes=axes, cases=cases
     )
-    if form_of(Sweep(results.runs, results.folder)):
-        Reader(results.table(), results.table(by_load=True)).read(results.findings.sentence)
+    sweep = Sweep.read(results.folder)
+    if form_of(sweep):
+        reader = Reader(results.table(), results.table(by_load=True), sweep.table().question)
+        reader.read(results.findings.sentence)
 
 
 def by_window(**rates: list[float]) -> Sweep:

@@ -12,6 +12,7 @@ from dashboards.app.pages import results
 from dashboards.app.result_index import ResultIndex
 from dashboards.figures.drawing.grid import PLACEHOLDER
 from dashboards.figures.selection import figures
+from experiments.analysis.sweep import Sweep
 from experiments.errors import InputError
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.runner.suite_plan import plan_of
@@ -82,7 +83,7 @@ def simulate_into(folder: Path, suite: Suite, failing: int | None = None) -> Non
 def assert_all_are_drawn(folder: Path) -> None:
     runs = store.read_runs(folder)
     for name in paxoscope.Results(folder, runs).figures:
-        traces = figures.figure(folder, name, runs).data
+        traces = figures.figure_of(Sweep.read(folder), name).data
         assert any(trace.meta != PLACEHOLDER for trace in traces), name
     index = ResultIndex(folder.parent)
     assert "cannot be drawn" not in texts([results.layout(index, ""), *cards_at(index, "")])
@@ -141,7 +142,7 @@ def test_no_empty_latency_figure_is_offered_if_all_points_are_overloaded(overloa
 
 @pytest.mark.long
 def test_every_empty_panel_has_a_trace_so_that_plotly_lays_it_out(overloaded: Path) -> None:
-    figure = figures.figure(overloaded, "latency_by_clients")
+    figure = figures.figure_of(Sweep.read(overloaded), "latency_by_clients")
     assert [trace.xaxis for trace in figure.data] == ["x", "x2", "x3", "x4"]
     assert with_data(figure) == []
     assert "panel" not in figure_to_table(figure.to_dict())

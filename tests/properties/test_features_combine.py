@@ -20,6 +20,7 @@ from dashboards.app.pages.runs_state import RunsState
 from dashboards.app.result_index import ResultIndex
 from dashboards.export import document, images
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import SweepContext
 from experiments.runner.events import Started
 from experiments.runner.simulated import window_pilots
 from experiments.runner.simulated.simulated_backend import _simulate
@@ -192,7 +193,7 @@ def assert_outputs_agree(results: paxoscope.Results) -> None:
     assert compared
     assert results.methods()
     assert all(results.figure(name).data for name in results.figures)
-    sweep = Sweep(results.runs, results.folder)
+    sweep = Sweep(results.runs, SweepContext.read(results.folder), results.folder)
     answer = headline_of(sweep, sweep.table()).answer
     assert answer in terminal
     assert answer in report.replace("\N{WORD JOINER}", "")  # It keeps an interval on one line.

@@ -4,6 +4,7 @@ import pandas as pd
 import pytest
 
 from actors.protocols.config import HostLimits
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.schema.measures import MEASURES
 from experiments.suite.run_config import KINDS, config_of
 from experiments.text.methods.paragraph import methods_paragraph
@@ -17,7 +18,7 @@ _PROVENANCE = {"commit": "", "paxoscope_version": "0", "ray_version": "0", "syst
 
 
 def paragraph(run: Settings) -> str:
-    return methods_paragraph(pd.DataFrame([_PROVENANCE | run]), PLAIN)
+    return methods_paragraph(pd.DataFrame([_PROVENANCE | run]), NO_SUITE, PLAIN)
 
 
 def left_out(settings: Settings, keys: list[str]) -> list[str]:

@@ -12,6 +12,7 @@ import pytest
 
 import paxoscope
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import SweepContext
 from experiments.storage import store
 from experiments.suite import config_of
 from tests.properties.drawn import Draw
@@ -113,5 +114,5 @@ def test_no_answer_disappears(draw: Draw, tmp_path: Path) -> None:
             assert results.is_complete == has_finished, history
         if has_finished or hosts.ran:
             is_asked = [after[key].isin(settings[key]) for key in ("protocol", "replicas")]
-            shown = Sweep(results.runs, hosts.folder).runs
+            shown = Sweep(results.runs, SweepContext.read(hosts.folder), hosts.folder).runs
             assert answers_in(after[is_asked[0] & is_asked[1]]) <= answers_in(shown), history

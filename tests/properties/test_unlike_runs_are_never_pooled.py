@@ -15,6 +15,7 @@ from dashboards.report.run_table import run_table
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.regressions import compare
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import SweepContext
 from experiments.errors import InputError
 from experiments.extras.calibration import measured
 from experiments.suite.run_config import KINDS, THROTTLES, Trait, settings_with
@@ -28,13 +29,14 @@ UNLIKE = [key for key in KINDS if key not in ("seed", "case")]
 def pooling(results: Results) -> list[str]:
     """Return the outputs that have fewer points than there are runs, or that show an interval."""
     runs, count = results.runs, len(results.runs)
+    sweep = Sweep(runs, SweepContext.read(results.folder))
     tables = {
         "points": results.points,
-        "report": run_table(runs, results.warnings).rows,
-        "paper": result_table(Sweep(runs).table()),
+        "report": run_table(runs, results.warnings, sweep.context).rows,
+        "paper": result_table(sweep.table()),
         "comparison": results.table(by_load=True),
         "dashboard": table_rows(ResultIndex(results.folder.parent), [results.folder.name]),
-        "compare": compare(runs, runs),
+        "compare": compare(sweep, sweep),
     }
     found = [name for name, table in tables.items() if len(table) < count]
     for name in results.figures:

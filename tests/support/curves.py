@@ -7,9 +7,8 @@ import pandas as pd
 
 from experiments.analysis.curves.curve import Curve
 from experiments.analysis.sweep import Sweep
-from experiments.schema import suite_order
 from experiments.schema.rows import Point, as_point
-from tests.support.sweeps import at_equal_load, speedup_by_hosts, sweep_of
+from tests.support.sweeps import at_equal_load, context_of, speedup_by_hosts, sweep_of
 
 MEDIANS_MS = {
     "jpaxos": {100: 10.0, 200: 24.0, 208: 26.0, 270: 50.0},
@@ -28,8 +27,7 @@ def curves() -> pd.DataFrame:
 def within(limit_ms: float, runs: pd.DataFrame | None = None) -> Sweep:
     """Return the sweep of some runs, by default the `curves`, with a suite's p99 limit."""
     runs = curves() if runs is None else runs
-    suite_order.remember(runs, {"load": "auto", "p99_limit_ms": limit_ms})
-    return Sweep(runs)
+    return Sweep(runs, context_of(load="auto", p99_limit_ms=limit_ms))
 
 
 def point_at(rate_rps: float, p99_ms: float, **columns: Any) -> Point:

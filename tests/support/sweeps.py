@@ -6,7 +6,9 @@ from typing import Any
 
 import pandas as pd
 
+from experiments.analysis.last_suite import LastSuite
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE, SweepContext
 from tests.support.results.result_set import at_peak, runs_of
 
 
@@ -53,7 +55,12 @@ def analysed(
     results: Callable[..., dict[str, Any]] = lambda **_: {}, **axes: Sequence[Any]
 ) -> Sweep:
     """Return a noise-free `sweep_of` as a `Sweep`."""
-    return Sweep(without_noise(sweep_of(results, **axes)))
+    return Sweep(without_noise(sweep_of(results, **axes)), NO_SUITE)
+
+
+def context_of(**suite: Any) -> SweepContext:
+    """Return the context of a sweep whose stored suite has these keys."""
+    return SweepContext(LastSuite.of(suite))
 
 
 def at_equal_load(

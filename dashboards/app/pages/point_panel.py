@@ -81,7 +81,7 @@ def content(results: ResultIndex, view: SweepView) -> tuple[str, list[Any]] | No
     runs = sweep.runs[sweep.runs["point"] == point_id]
     percentile = PERCENTILE_COLUMNS[shown.percentile]
     warnings = shown.concerning(sweep.warnings[sweep.warnings["point"] == point_id])
-    own = Sweep(runs, sweep.folder)
+    own = Sweep(runs, sweep.context, sweep.folder)
     drawn = results.cached(
         ("point", point_id, *view.switches.items()),
         [folder],

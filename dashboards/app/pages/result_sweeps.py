@@ -13,8 +13,7 @@ from dashboards.app import activity
 from dashboards.app.components import view_link
 from dashboards.app.result_index import ResultIndex
 from dashboards.report.sweep_view import SweepView
-from experiments.analysis import SweepPair
-from experiments.analysis.sweep import suite_description
+from experiments.analysis import LastSuite, SweepPair
 from experiments.storage import read_notes
 from experiments.text import pair_text
 from experiments.text.differences import Difference
@@ -115,7 +114,7 @@ def unused_parent_bar(results: ResultIndex, view: SweepView) -> Iterator[Any]:
 def title_of(results: ResultIndex, name: str) -> str:
     """Return the title of a sweep, which may have no runs yet."""
     folder = results.root / name
-    return read_notes(folder).title or suite_description(folder)[0] or results.label(name)
+    return read_notes(folder).title or LastSuite.read(folder).description[0] or results.label(name)
 
 
 def _folded(differences: Sequence[Difference]) -> Iterator[Any]:

@@ -148,7 +148,7 @@ def _of_sweep(
 
     warnings = screen.unstated(shown.concerning(shown.sweep.warnings))
     is_error = warnings["severity"] == "error"
-    yield warnings_alert(warnings[is_error], shown.sweep.all_runs)
+    yield warnings_alert(warnings[is_error], shown.sweep)
     if shown.has_points and not is_running:
         yield from result_cards.layout(shown)
     yield from point_panel.layout(results, replace(shown.view, point=wanted.point))
@@ -179,7 +179,7 @@ def _of_advice(
 
 def _foot(results: ResultIndex, names: list[str], warnings: pd.DataFrame) -> Iterator[Any]:
     """Yield the folded warnings, and a link to the runs."""
-    if alert := warnings_alert(warnings, results.sweep(*names).all_runs):
+    if alert := warnings_alert(warnings, results.sweep(*names)):
         yield html.Details(
             [html.Summary(warnings_heading(warnings)), alert], className="card", id="warnings"
         )

@@ -50,7 +50,6 @@ from dashboards.figures.time_series.run import run_over_time
 from dashboards.report.page_style import restyle
 from dashboards.reproduction.provenance import backends
 from experiments.analysis import Cell, StoredTable, Sweep, matching
-from experiments.analysis.last_suite import last_suite
 from experiments.analysis.setting_origins import chosen_in_run
 from experiments.analysis.warnings.result_checks import PERCENTILE as DEFAULT_PERCENTILE
 from experiments.analysis.warnings.result_checks import at_percentile
@@ -137,7 +136,7 @@ def _page(results: ResultIndex, folder: str, run_id: str) -> Iterator[Any]:
     yield from _tiles_and_warnings(as_run(run), warnings[warnings["run_id"] == run_id])
     if tables_over_time:
         yield from _figures(sweep.narrowed(one_run), tables_over_time)
-    yield _configuration(run, chosen_in_run(one_run, last_suite(path)))
+    yield _configuration(run, chosen_in_run(one_run, sweep.context.suite.document))
 
 
 # --- Heading and links --------------------------------------------------------------------------
@@ -261,8 +260,10 @@ def _figures(own: Sweep, tables_over_time: Mapping[str, pd.DataFrame]) -> Iterat
     counters = tables_over_time["counters"]
     events = tables_over_time["events"]
 
-    def graph_of(name: str, plot: theme.FigureType[...], *arguments: object) -> Any:
-        return graph_by(name, plot, lambda: plot(*arguments))
+    def graph_of(
+        name: str, plot: theme.FigureType[...], *arguments: object, **options: object
+    ) -> Any:
+        return graph_by(name, plot, lambda: plot(*arguments, **options))
 
     def graph_by(name: str, plot: theme.FigureType[...], drawn: Callable[[], go.Figure]) -> Any:
         """Return a figure's graph with its Python code, or an alert if drawing fails."""
@@ -278,12 +279,14 @@ def _figures(own: Sweep, tables_over_time: Mapping[str, pd.DataFrame]) -> Iterat
         read = partial(store.placement, path, [run["run_id"]])
         yield graph_by("placement", placement, lambda: placement(run, read()))
     if has_breakdown(one_run[is_valid(one_run) & ~(one_run["overloaded"] > 0)]):
-        yield graph_of("breakdown", latency_breakdown, one_run, own.stored("phases"))
+        yield graph_of(
+            "breakdown", latency_breakdown, one_run, own.stored("phases"), context=own.context
+        )
     if (counters["host"] >= 0).any():
-        yield graph_of("hosts", usage_of_hosts, one_run, counters)
+        yield graph_of("hosts", usage_of_hosts, one_run, counters, context=own.context)
     stored_counters = StoredTable.of(counters)
     if len(stored_counters.analysed(served_by_run, one_run)) > 1:
-        yield graph_of("service", service_by_host, one_run, stored_counters)
+        yield graph_of("service", service_by_host, one_run, stored_counters, context=own.context)
     if len(latency):
         yield graph_of("distribution", latency_distribution, run, latency, timeline)
 

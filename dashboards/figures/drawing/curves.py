@@ -18,6 +18,7 @@ import pandas as pd
 from dashboards.figures.style import theme
 from experiments.analysis import (
     SETTINGS,
+    SweepContext,
     aggregate_repeats,
     medians,
     named_by_variants,
@@ -30,7 +31,6 @@ from experiments.schema import (
     Point,
     as_asked,
     has_peaks,
-    in_order,
     points_in,
     records_of,
     varying,
@@ -100,7 +100,7 @@ def split_into_curves(table: pd.DataFrame, along: str = "clients", *ignored: str
 
     # Sort the rows by the swept settings, and then along the x axis.
     sort_keys = asked[swept].assign(**{along: table[along]}).reset_index(drop=True)
-    order = in_order(sort_keys, [*swept, along]).index
+    order = sort_keys.sort_values([*swept, along]).index
     ordered = table.iloc[order]
 
     # Number the combinations of the swept settings in that order.
@@ -152,13 +152,13 @@ def busiest(runs: pd.DataFrame) -> pd.DataFrame:
     return kept
 
 
-def at_lowest_load(table: pd.DataFrame) -> pd.DataFrame:
+def at_lowest_load(table: pd.DataFrame, context: SweepContext) -> pd.DataFrame:
     """Return the runs or points with the fewest clients.
 
     A peak search gives each curve its own loads, so the minimum is then taken per curve. With
     `load = "auto"`, return those at the reference rate.
     """
-    if rates_rps := reference_order(table):
+    if rates_rps := reference_order(table, context):
         return table[table["arrival_rate_rps"] == rates_rps[0]].assign(peak_role="")
     if not has_peaks(table):
         fewest: pd.DataFrame = table[table["clients"] == table["clients"].min()]

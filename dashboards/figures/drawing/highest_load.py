@@ -14,7 +14,7 @@ from dashboards.figures.drawing import baseline
 from dashboards.figures.drawing.curves import Curve, busiest
 from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.drawing.layout import Layout, Panel, View, place_settings
-from experiments.analysis import LOADS
+from experiments.analysis import LOADS, SweepContext
 from experiments.errors import InputError
 from experiments.schema import Point, cell, records_of
 from experiments.text import load_phrase, plain_text, setting_phrase
@@ -37,7 +37,9 @@ def at_highest_load(runs: pd.DataFrame, loads: Collection[str] = LOADS) -> pd.Da
     return busiest(runs) if "clients" in loads else runs
 
 
-def place_at_highest_load(runs: pd.DataFrame, view: View, loads: Collection[str] = LOADS) -> Layout:
+def place_at_highest_load(
+    runs: pd.DataFrame, context: SweepContext, view: View, loads: Collection[str] = LOADS
+) -> Layout:
     """Return the layout of valid runs. It has no x axis, and leaves the columns to the figure.
 
     It keeps only the highest value of each setting in `loads`, unless the view gives it panels.
@@ -46,13 +48,15 @@ def place_at_highest_load(runs: pd.DataFrame, view: View, loads: Collection[str]
     runs = at_highest_load(runs[view.is_shown(runs)], without_panels)
     where = {key: _present(runs, key, values) for key, values in view.where.items()}
     return place_settings(
-        runs, replace(view, where=where), x="", directions=("rows",), at_load="highest"
+        runs, context, replace(view, where=where), x="", directions=("rows",), at_load="highest"
     )
 
 
-def place_at_own_rates(runs: pd.DataFrame, view: View) -> Layout:
+def place_at_own_rates(runs: pd.DataFrame, context: SweepContext, view: View) -> Layout:
     """Like `place_at_highest_load`, for one open loop per curve, each at its own rate."""
-    layout = place_settings(runs, view, x="", directions=("rows",), pooled=["arrival_rate_rps"])
+    layout = place_settings(
+        runs, context, view, x="", directions=("rows",), pooled=["arrival_rate_rps"]
+    )
     panel, *others = layout.panels
     if others:  # Then `load_notes` names the rates.
         return replace(layout, tuning="")

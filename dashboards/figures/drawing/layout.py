@@ -31,6 +31,8 @@ from experiments.analysis import (
     LOADS,
     PROTOCOL,
     Dimension,
+    OperatingPoint,
+    SweepContext,
     Variation,
     find_dimensions,
     is_quantity,
@@ -45,19 +47,16 @@ from experiments.schema import (
     FOLDER,
     RATE,
     SortKey,
+    SuiteOrder,
     as_asked,
-    baseline_name,
     has_peaks,
     has_rates,
-    named_by_suite,
     records_of,
-    sort_key,
-    sweep_titles,
     with_variants,
     without_lower_loads,
 )
 from experiments.suite import AUTO, NAMES
-from experiments.text import figure_text, setting_phrases, shorten_apart
+from experiments.text import figure_text, setting_phrases_among, shorten_apart
 
 Direction = Literal["columns", "rows"]
 
@@ -132,6 +131,7 @@ class Layout:
     tuning: str
     """A description of what a peak search has chosen, or ""."""
     view: View
+    context: SweepContext
     colour: str = PROTOCOL
     in_legend: Sequence[str] = ()
     """The further settings that the legend may name beside the protocol."""
@@ -142,6 +142,11 @@ class Layout:
     def shape(self) -> tuple[int, int]:
         """The number of rows and of columns in the grid of panels."""
         return self.panels[-1].row + 1, max(panel.column for panel in self.panels) + 1
+
+    @property
+    def operating_point(self) -> OperatingPoint:
+        """Where its curves are compared."""
+        return self.context.operating_point(self.points)
 
     @property
     def has_lines(self) -> bool:
@@ -164,6 +169,7 @@ class Layout:
 
 def place_settings(
     points: pd.DataFrame,
+    context: SweepContext,
     view: View = AUTOMATIC,
     *,
     x: str | None = None,
@@ -195,17 +201,19 @@ def place_settings(
     chosen = [key for key in (view.columns, view.rows) if key]
     if "clients" in (view.x, *chosen):
         at_load = None
-    baseline = "" if FOLDER in (view.x, x, *chosen) else baseline_name(points)
+    baseline = "" if FOLDER in (view.x, x, *chosen) else context.baseline.name
     overlaid = _overlaid_settings(table) if baseline else []
     if view.x or x is None or x in chosen:
         x = view.x or _usual_x(
-            table[is_shown], [*chosen, *overlaid, *(["clients"] if at_load else [])]
+            table[is_shown], context, [*chosen, *overlaid, *(["clients"] if at_load else [])]
         )
-    table, is_shown, tuning = _loads_of_searches(table, is_shown, x, at_load)
+    table, is_shown, tuning = _loads_of_searches(table, context, is_shown, x, at_load)
     has_own_clients = x == "clients" or tuning == _AT_SOME_LOADS
     asked = _as_asked(table, has_own_clients=has_own_clients)
     placed = asked.drop(columns=list(pooled))
-    sweep = _Sweep(asked, find_dimensions(placed, x, chosen, [*in_legend, *overlaid]), baseline)
+    sweep = _Sweep(
+        asked, context, find_dimensions(placed, x, chosen, [*in_legend, *overlaid]), baseline
+    )
     shown = [position for position, passes in enumerate(is_shown) if passes]
 
     free = [key for key in sweep.dimensions if key not in (PROTOCOL, x, *chosen)]
@@ -227,7 +235,7 @@ def place_settings(
         shown.sort(key=lambda position: x_order(sweep.column(x)[position]))
     x_labels = [sweep.labels(x)[sweep.column(x)[position]] if x else "" for position in shown]
     drawn = table.iloc[shown].assign(x_label=x_labels)
-    percentile = view.percentile or named_by_suite(points).percentile
+    percentile = view.percentile or context.suite.percentile
     return Layout(
         x=x,
         rows=rows,
@@ -241,27 +249,32 @@ def place_settings(
         is_x_numeric=bool(x) and sweep.has_scale(x, shown),
         tuning=tuning if "tuned" in drawn and drawn["tuned"].all() else "",
         view=view,
+        context=context,
         in_legend=sweep.in_legend,
         sweeps=sweep.describe_sweeps(shown),
     )
 
 
-def offered_values(table: pd.DataFrame, key: str) -> list[Any]:
+def offered_values(table: pd.DataFrame, key: str, order: SuiteOrder) -> list[Any]:
     """Return the values of a setting in some runs or points, as `View.where` takes them."""
     values = as_asked(with_variants(table))[key].unique().tolist()
-    return [_spelled(value) for value in sorted(values, key=sort_key(table, key))]
+    return [_spelled(value) for value in sorted(values, key=order.sort_key(key))]
 
 
 class _Sweep:
     """The settings of some rows as the user requested them. Rows are identified by position."""
 
     def __init__(
-        self, asked: pd.DataFrame, dimensions: Mapping[str, Dimension], baseline: str = ""
+        self,
+        asked: pd.DataFrame,
+        context: SweepContext,
+        dimensions: Mapping[str, Dimension],
+        baseline: str = "",
     ) -> None:
         self.dimensions = dimensions
+        self._context = context
         self._baseline = baseline
         self._asked = asked
-        self._services = set(asked["service"]) if "service" in asked else set()
         self._columns: dict[str, list[Any]] = {}
         self._phrases_by_key: dict[str, dict[Any, str]] = {}
         self._labels: dict[str, dict[Any, str]] = {}
@@ -272,7 +285,7 @@ class _Sweep:
         return self._columns[key]
 
     def order(self, key: str) -> SortKey:
-        return sort_key(self._asked, key)
+        return self._context.suite.order.sort_key(key)
 
     def values(self, key: str, positions: Iterable[int]) -> list[Any]:
         """Return the distinct values of a setting in some rows, in order."""
@@ -325,7 +338,7 @@ class _Sweep:
         a_row_of = {self.is_baseline(position): position for position in positions}
         if not (self._between_sweeps and a_row_of):
             return ""
-        titles = sweep_titles(self._asked)
+        titles = self._context.baseline.titles
         short = dict(zip(titles, shorten_apart(titles.values(), _LABEL_LENGTH_MAX), strict=True))
         texts = {
             is_baseline: self._words(keys, position) or short[self.column(FOLDER)[position]]
@@ -362,7 +375,9 @@ class _Sweep:
 
     def _phrases(self, key: str) -> Mapping[Any, str]:
         if key not in self._phrases_by_key:
-            phrases = setting_phrases(key, set(self.column(key)), self._services, self._asked)
+            phrases = setting_phrases_among(
+                key, set(self.column(key)), self._asked, self._context.baseline
+            )
             short = shorten_apart(phrases.values(), _LABEL_LENGTH_MAX)
             self._phrases_by_key[key] = dict(zip(phrases, short, strict=True))
         return self._phrases_by_key[key]
@@ -375,7 +390,7 @@ def _overlaid_settings(table: pd.DataFrame) -> list[str]:
 
 
 def _loads_of_searches(
-    table: pd.DataFrame, is_shown: Any, x: str, at_load: Load | None
+    table: pd.DataFrame, context: SweepContext, is_shown: Any, x: str, at_load: Load | None
 ) -> tuple[pd.DataFrame, Any, str]:
     """Keep the peak search loads that a figure needs, and describe them.
 
@@ -386,13 +401,13 @@ def _loads_of_searches(
         if is_rate[is_shown].all() or (x == "arrival_rate_rps" and is_rate[is_shown].any()):
             return table[is_rate], is_shown[is_rate], ""
         if at_load == "lowest":
-            references = at_lowest_load(table[is_shown])
+            references = at_lowest_load(table[is_shown], context)
             return references, np.ones(len(references), bool), _AT_REFERENCE_RATE
         table, is_shown = table[~is_rate], is_shown[~is_rate]
     if "tuned" not in table or not has_peaks(table) or x == "clients":
         return table, is_shown, _AT_SOME_LOADS
     if at_load == "lowest":
-        lowest = at_lowest_load(table[is_shown])
+        lowest = at_lowest_load(table[is_shown], context)
         return lowest, np.ones(len(lowest), bool), AT_LOWEST_LOADS
     is_kept = (table["peak_role"] != BELOW).to_numpy()
     if not is_kept[is_shown].any():  # The user has chosen only loads below the peaks.
@@ -413,12 +428,12 @@ def _as_asked(table: pd.DataFrame, *, has_own_clients: bool) -> pd.DataFrame:
     return asked if masked.count(*masked.keys) == plain.count(*plain.keys) else table
 
 
-def _usual_x(table: pd.DataFrame, taken: Sequence[str]) -> str:
+def _usual_x(table: pd.DataFrame, context: SweepContext, taken: Sequence[str]) -> str:
     """Return the best dimension for the x axis: the load, another number, or a name."""
     if len(without_lower_loads(table)):
         table = without_lower_loads(table)
     asked = _as_asked(table, has_own_clients=False)
-    sweep = _Sweep(asked, find_dimensions(asked, "", taken))
+    sweep = _Sweep(asked, context, find_dimensions(asked, "", taken))
     keys = [key for key in sweep.dimensions if key not in (PROTOCOL, *taken)]
     everywhere = range(len(table))
 

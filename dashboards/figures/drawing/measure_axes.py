@@ -15,9 +15,9 @@ from dashboards.figures.drawing.facets import can_share, setting_axis
 from dashboards.figures.drawing.grid import Json, wrapped
 from dashboards.figures.drawing.layout import Layout, Panel
 from dashboards.figures.style import theme
-from experiments.analysis import LOADS, PEAK, PROTOCOL, REGION, Floats, OperatingPoint
+from experiments.analysis import LOADS, PEAK, PROTOCOL, REGION, Floats
 from experiments.schema import MEASURES, MEDIAN, THROUGHPUT, has_rates
-from experiments.text import round_significant, setting_heading, value_texts
+from experiments.text import round_significant, setting_heading, value_texts, value_texts_among
 
 _HEADROOM = 1.12
 _LOG_MARGIN = 0.06
@@ -95,7 +95,7 @@ class ThroughputAxis:
         values = _values(layout.points, [self._column])
         if self.has_peaks:
             values = np.append(values, [peak.estimate.value for peak in layout.points[PEAK]])
-            values = np.append(values, OperatingPoint.of(layout.points).rate_rps)
+            values = np.append(values, layout.operating_point.rate_rps)
         title = MEASURES[THROUGHPUT].title
         axis = log_axis(title, values) if layout.view.log_x else linear_axis(title, values)
         self.layout = {key: axis[key] for key in axis if key not in _GRID_ONLY} | _TICKS_ONLY
@@ -122,7 +122,9 @@ def _scale(layout: Layout) -> Json:
     axis = replace(usual, is_log=is_log).fitted(values, is_setting=True)
     title = setting_heading(layout.x, layout.points["service"], layout.points)
     ticks = axis.get("tickvals") or spaced_ticks(values, is_log=is_log)
-    texts = list(value_texts(layout.x, ticks, layout.points).values())
+    texts = list(
+        value_texts_among(layout.x, ticks, layout.points, layout.context.baseline).values()
+    )
     unit, *other_units = {text.partition(" ")[2] for text in texts}
     if unit and not other_units:
         title = f"{title} ({unit})"

@@ -25,7 +25,7 @@ from dashboards.figures.drawing.layout import Layout, Panel
 from dashboards.figures.drawing.marker_labels import BELOW_FIRST, label_markers, labels_note
 from dashboards.figures.drawing.measure_axes import SettingAxis, ThroughputAxis, measure_axes
 from dashboards.figures.style import theme
-from experiments.analysis import BELOW_PEAK, PROTOCOL, READING, Cell, OperatingPoint, p99_limit_ms
+from experiments.analysis import BELOW_PEAK, PROTOCOL, READING, Cell
 from experiments.schema import MEDIAN, P99
 from experiments.text import OVERLOADED, cell_text, measure_name
 
@@ -67,8 +67,8 @@ def measure_panels(
     """
     x = against or SettingAxis(layout)
     columns = [measure, *further.values()]
-    limit_ms = p99_limit_ms(layout.points) if against and P99 in columns else 0.0
-    guides = limit_line.limits_ms(layout.points) if limit_ms else []
+    limit_ms = layout.operating_point.p99_limit_ms if against and P99 in columns else 0.0
+    guides = limit_line.limits_ms(layout) if limit_ms else []
     with_intervals = list(further.values()) if has_intervals else []
     drawn = [*columns, *(f"{column}_high" for column in with_intervals)]
     y_axes = measure_axes(layout, drawn, guides, has_lines=x.has_scale, subject=subject)
@@ -118,7 +118,7 @@ class _Drawing:
         self._has_intervals = has_intervals
         self._limit_ms = limit_ms
         is_curve = isinstance(x, ThroughputAxis)
-        self._rate_rps = OperatingPoint.of(layout.points).rate_rps if is_curve else 0.0
+        self._rate_rps = layout.operating_point.rate_rps if is_curve else 0.0
         self.has_labels = is_curve and layout.x == "clients"
         """Whether markers are labelled with their client counts, which neither axis shows."""
         self._layout = layout
@@ -132,7 +132,7 @@ class _Drawing:
     def traces(self, panel: Panel, y: Json) -> Iterator[Json]:
         """Yield the traces of a panel that has this y axis."""
         if self._limit_ms:
-            yield from limit_line.lines(self._layout.points, self._x.layout)
+            yield from limit_line.lines(self._layout, self._x.layout)
         if self._rate_rps:
             yield reading_marks.rate_line(self._rate_rps, y)
         main_traces = [self._main_trace(curve, y) for curve in panel.curves]
@@ -184,7 +184,7 @@ class _Drawing:
         if peak_lines.NAME in kinds:
             yield peak_lines.explanation()
         if limit_line.NAME in kinds:
-            yield from limit_line.explanations(self._layout.points)
+            yield from limit_line.explanations(self._layout)
         if reading_marks.RATE_LINE in kinds:
             yield reading_marks.rate_explanation(self._rate_rps)
         cells = (cell for curve in self._curves for cell in self._cells(curve))

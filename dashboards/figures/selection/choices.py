@@ -83,13 +83,17 @@ def measure_figures(sweep: Sweep, question: Question) -> list[FigureChoice]:
     """Return the figure of the main measure's absolute values, and the one that goes beside it."""
     is_usual = question.subject == sweep.table().question.subject
     options: dict[str, Any] = {} if is_usual else {"subject": question.subject}
-    chosen = OperatingPoint.chosen_for(sweep.points)
+    chosen = sweep.context.chosen_point
     options |= chosen.options if chosen else {}
     throughput = FigureChoice(headline.throughput, options)
     latency = FigureChoice(headline.latency, options)
     if _pools_regions(sweep, question):
-        latency = latency.with_options(**OperatingPoint.of(sweep.points).options)
-    is_at_rate = chosen and chosen.rate_rps and headline.has_whole_curves(sweep.points, question)
+        latency = latency.with_options(**sweep.context.operating_point(sweep.points).options)
+    is_at_rate = (
+        chosen
+        and chosen.rate_rps
+        and headline.has_whole_curves(sweep.points, question, sweep.context)
+    )
     if is_at_rate and question.measure in headline.LATENCY_MEASURES:
         bars = FigureChoice(headline.latency_at_rate, {**options, "measure": question.measure})
         return [bars, latency]
@@ -106,7 +110,7 @@ def measure_figures(sweep: Sweep, question: Question) -> list[FigureChoice]:
 def _pools_regions(sweep: Sweep, question: Question) -> bool:
     """Return whether the first screen has the curves of all regions together, as its table has."""
     has_curves = REGION in sweep.points_by_region and headline.has_whole_curves(
-        sweep.points, question
+        sweep.points, question, sweep.context
     )
     return has_curves and question.measure == THROUGHPUT
 
@@ -133,13 +137,13 @@ def further_figures(
 
 def _of_report(sweep: Sweep) -> list[theme.FigureType[...]]:
     points = sweep.points if sweep.p99_ms_max == math.inf else aggregate_repeats(sweep.runs)
-    return list(of_report(points, sweep.p99_ms_max))
+    return list(of_report(points, sweep.context))
 
 
 def _adds_curves_by_clients(sweep: Sweep, table: ComparisonTable) -> bool:
     """Return False if such curves are single markers, or all on the first screen."""
     has_curves = sweep.once(_has_curves_by_clients)
-    return has_curves and bool(headline.place(sweep.points, table.question).printed)
+    return has_curves and bool(headline.place(sweep.points, table.question, sweep.context).printed)
 
 
 def _has_curves_by_clients(sweep: Sweep) -> bool:
@@ -150,8 +154,8 @@ def card_figures(sweep: Sweep) -> Iterator[FigureChoice]:
     """Yield the `CARDS` that apply to a sweep, at its operating point, and then any placement."""
     if sweep.p99_ms_max < math.inf:
         return  # The cards would show arbitrary trials of `paxoscope tune`, not the table's rows.
-    operating_point = OperatingPoint.of(sweep.points)
-    is_usual = operating_point.is_peak and OperatingPoint.of_suite(sweep.points).is_peak
+    operating_point = sweep.context.operating_point(sweep.points)
+    is_usual = operating_point.is_peak and sweep.context.suite_point(sweep.points).is_peak
     options = {} if is_usual else operating_point.options
     if has_breakdown(sweep.points):
         yield FigureChoice(latency_breakdown, options)

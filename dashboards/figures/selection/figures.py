@@ -1,9 +1,7 @@
 """Finds the figures that can be drawn from a result folder, and draws one by its name."""
 
 from collections.abc import Iterator
-from pathlib import Path
 
-import pandas as pd
 import plotly.graph_objects as go
 
 from dashboards.figures import headline
@@ -19,7 +17,6 @@ from dashboards.figures.selection.questions import LATENCY_CURVES, of_report
 from dashboards.figures.style import theme
 from experiments.analysis import OperatingPoint, Sweep
 from experiments.errors import InputError
-from experiments.storage import read_runs
 from experiments.suite import one_of
 
 BY_NAME_ONLY = (
@@ -33,7 +30,7 @@ BY_NAME_ONLY = (
     "latency_distribution",
     "service_by_host",
 )
-"""Figures that `figure` draws on request, even if `names_of` leaves them out."""
+"""Figures that `figure_of` draws on request, even if `names_of` leaves them out."""
 
 
 def names_of(sweep: Sweep) -> list[str]:
@@ -45,26 +42,14 @@ def names_of(sweep: Sweep) -> list[str]:
     return list(dict.fromkeys(plot.__name__ for plot in _suitable(sweep)))
 
 
-def figure(
-    folder: Path,
-    name: str = "",
-    runs: pd.DataFrame | None = None,
-    view: View | None = None,
-    **options: object,
+def figure_of(
+    sweep: Sweep, name: str = "", view: View | None = None, /, **options: object
 ) -> go.Figure:
-    """Draw a figure of a result folder, or of some of its runs; by default the main one.
+    """Draw a figure of a sweep that has a folder; by default the main one.
 
     Without a `view`, its fields can be among the `options`, like an `OperatingPoint`'s. Raises
     InputError if they or the figure do not apply, or ResultsError if a table cannot be read.
     """
-    sweep = Sweep(read_runs(folder) if runs is None else runs, folder)
-    return figure_of(sweep, name, view, **options)
-
-
-def figure_of(
-    sweep: Sweep, name: str = "", view: View | None = None, /, **options: object
-) -> go.Figure:
-    """Draw a `figure` of a sweep that has a folder, reusing what the sweep has computed."""
     sweep = sweep.at(OperatingPoint.taken_from(options))
     entry = CATALOGUE[_checked_name(sweep, name)]
     if not name and entry.plot is gain_map and (view or options.keys() - entry.options):
@@ -102,7 +87,7 @@ def _suitable(sweep: Sweep) -> Iterator[theme.FigureType[...]]:
 
 
 def _of_report(sweep: Sweep) -> list[theme.FigureType[...]]:
-    return list(of_report(sweep.all_points, sweep.p99_ms_max))
+    return list(of_report(sweep.all_points, sweep.context))
 
 
 def _checked_name(sweep: Sweep, name: str) -> str:

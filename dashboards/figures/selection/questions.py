@@ -25,6 +25,7 @@ from dashboards.figures.style import theme
 from dashboards.figures.time_series.faults import runs_with_faults
 from dashboards.figures.time_series.partitions import costs_of_broken_links
 from dashboards.figures.transport_cost import transport_costs
+from experiments.analysis import SweepContext
 from experiments.schema import BELOW, has_rates, without_lower_loads
 
 FigureTypes = Sequence[theme.FigureType[...]]
@@ -94,7 +95,7 @@ GENERAL = (*BY_CLIENTS, usage_of_hosts)
 """The figures for results that ask no specific question."""
 
 
-def of_report(points: pd.DataFrame, p99_ms_max: float) -> Iterator[theme.FigureType[...]]:
+def of_report(points: pd.DataFrame, context: SweepContext) -> Iterator[theme.FigureType[...]]:
     """Yield the figures of a report on these points.
 
     A comparison of designs gets only its own figure, which covers its faults and regions, too. Any
@@ -104,9 +105,6 @@ def of_report(points: pd.DataFrame, p99_ms_max: float) -> Iterator[theme.FigureT
     2. The figure of the best settings, if the experiment looked for them.
     3. The `GENERAL` figures, if the parts above leave results unshown. Or else only the latency
        against the throughput, if a peak search has also measured lower loads.
-
-    `p99_ms_max` is the bound on the latency that the user gave to `paxoscope tune`, or inf. Only
-    whether there is a bound matters here.
     """
     if points.empty:
         return
@@ -123,8 +121,8 @@ def of_report(points: pd.DataFrame, p99_ms_max: float) -> Iterator[theme.FigureT
     # The figure of the runs with faults is long, so it comes last among these.
     yield from sorted(main + asides, key=lambda plot: plot is runs_with_faults)
 
-    has_latency_bound = math.isfinite(p99_ms_max)
-    if has_latency_bound or _has_unshown_settings(points, main):
+    has_latency_bound = math.isfinite(context.suite.p99_ms_max)
+    if has_latency_bound or _has_unshown_settings(points, context, main):
         yield tuning.best_settings
         main.append(tuning.best_settings)
 
@@ -136,14 +134,14 @@ def of_report(points: pd.DataFrame, p99_ms_max: float) -> Iterator[theme.FigureT
         yield latency.latency_by_throughput
 
 
-def of_paper(points: pd.DataFrame, p99_ms_max: float) -> list[theme.FigureType[...]]:
-    """Return the figures for a paper. Arguments are as for `of_report`.
+def of_paper(points: pd.DataFrame, context: SweepContext) -> list[theme.FigureType[...]]:
+    """Return the figures for a paper.
 
     A paper has the figures of a report, with two changes if these include the `GENERAL` ones. It
     adds the latency breakdown and distribution. And if the sweep varied the hosts or request size
     instead of the clients, figures along those settings replace the figures along the clients.
     """
-    plots = list(of_report(points, p99_ms_max))
+    plots = list(of_report(points, context))
     if has_rates(points):
         return plots + _applicable_figures(points, [latency_breakdown])
     has_general_figures = all(plot in plots for plot in GENERAL if plot not in LATENCY_CURVES)
@@ -158,11 +156,11 @@ def of_paper(points: pd.DataFrame, p99_ms_max: float) -> list[theme.FigureType[.
     return replacements + [plot for plot in plots if plot not in BY_CLIENTS]
 
 
-def _has_unshown_settings(points: pd.DataFrame, main: FigureTypes) -> bool:
+def _has_unshown_settings(points: pd.DataFrame, context: SweepContext, main: FigureTypes) -> bool:
     """Return whether there are too many settings for the panels of the general figures."""
     if main or not tuning.has_many_settings(points):
         return False
-    return len(place_settings(points).points) < len(without_lower_loads(points))
+    return len(place_settings(points, context).points) < len(without_lower_loads(points))
 
 
 def _has_curves_beside_faults(points: pd.DataFrame) -> bool:

@@ -32,7 +32,7 @@ from dashboards.figures.time_series.events import (
     worst_repeats,
 )
 from dashboards.figures.time_series.panels import HEAD_PIXELS, line_with_gaps, two_columns
-from experiments.analysis import measured_window, over_time
+from experiments.analysis import NO_SUITE, SweepContext, measured_window, over_time
 from experiments.schema import THROUGHPUT, Run, runs_in
 from experiments.suite import AUTO, BIN_S, PERCENTILE_COLUMNS
 from experiments.text import figure_text
@@ -69,13 +69,15 @@ def runs_with_faults(
     latency: pd.DataFrame,
     events: pd.DataFrame,
     view: View = AUTOMATIC,
+    *,
+    context: SweepContext = NO_SUITE,
 ) -> go.Figure:
     """Plot the runs with faults over their measurement window, with one row per run.
 
     At least one run must have faults. The other tables are those of `store`, and may contain more
     runs. The `customdata` of each trace has the row name of its run.
     """
-    layout = _place_in_rows(worst_repeats(runs), view)
+    layout = _place_in_rows(worst_repeats(runs), context, view)
     shown_runs = list(_named_runs(layout))
     figure = two_columns(
         runs_with_faults.title, len(shown_runs), gap_pixels=_GAP_PIXELS, spacing=0.11
@@ -112,23 +114,23 @@ def runs_with_faults(
     return figure.update_layout(meta={**facts_of(figure), **layout.facts, "marks": marks})
 
 
-def _place_in_rows(runs: pd.DataFrame, view: View) -> Layout:
+def _place_in_rows(runs: pd.DataFrame, context: SweepContext, view: View) -> Layout:
     """Return a layout whose runs can be stacked in rows.
 
     A printed setting takes its value from the run with the most downtime.
     """
-    layout = place_settings(runs, view, x="")
+    layout = place_settings(runs, context, view, x="")
     is_too_long = len(layout.points) > MAX_RUNS and layout.rows and layout.columns
     if not is_too_long:
         return layout
-    layout = place_settings(runs, view, x="", directions=("rows",))
+    layout = place_settings(runs, context, view, x="", directions=("rows",))
     if view.where:
         return layout
     longest = runs.sort_values("unavailability_s", ascending=False).to_dict("records")[0]
     where = {
         each.setting: longest[each.setting] for each in layout.printed if AUTO not in each.values
     }
-    return place_settings(runs, replace(view, where=where), x="", directions=("rows",))
+    return place_settings(runs, context, replace(view, where=where), x="", directions=("rows",))
 
 
 def _named_runs(layout: Layout) -> Iterator[FaultyRun]:

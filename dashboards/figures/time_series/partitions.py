@@ -15,7 +15,7 @@ from dashboards.figures.drawing.curves import points_with
 from dashboards.figures.drawing.layout import AUTOMATIC, View, place_settings
 from dashboards.figures.style import theme
 from dashboards.figures.time_series.events import events_in_window
-from experiments.analysis import measured_window, replies_by_bin
+from experiments.analysis import NO_SUITE, SweepContext, measured_window, replies_by_bin
 from experiments.schema import DOWNTIME, Run, runs_in
 from experiments.suite import BIN_S
 
@@ -40,7 +40,12 @@ def has_partitions(points: pd.DataFrame) -> bool:
     applies_to=has_partitions,
 )
 def costs_of_broken_links(
-    runs: pd.DataFrame, timeline: pd.DataFrame, events: pd.DataFrame, view: View = AUTOMATIC
+    runs: pd.DataFrame,
+    timeline: pd.DataFrame,
+    events: pd.DataFrame,
+    view: View = AUTOMATIC,
+    *,
+    context: SweepContext = NO_SUITE,
 ) -> go.Figure:
     """Plot three measures of each case as bars, one for each protocol. All runs must be valid."""
     shares = [_throughput_after(run, timeline, events) for run in runs_in(runs)]
@@ -49,7 +54,7 @@ def costs_of_broken_links(
         changes_label=[f"{count:g}" for count in points["leader_changes"]],
         recovered_label=[f"{share:.0%}" for share in points[_RECOVERED.column]],
     )
-    layout = place_settings(points, view, x="case", directions=("columns",))
+    layout = place_settings(points, context, view, x="case", directions=("columns",))
     changes = replace(Axis.of("leader_changes"), ticks=theme.WHOLE_TICKS)
     measures = [facets.Shown(y) for y in (changes, Axis.of(DOWNTIME), _RECOVERED)]
     numbers = {"leader_changes": "changes_label", _RECOVERED.column: "recovered_label"}

@@ -15,6 +15,7 @@ from dashboards.figures.style import theme
 from dashboards.figures.time_series.events import Event, events_in_window, worst_repeats
 from dashboards.figures.time_series.faults import FAULT_LABEL, window_bins
 from dashboards.figures.time_series.panels import line_with_gaps
+from experiments.analysis import NO_SUITE, SweepContext
 from experiments.schema import MEASURES, P99, THROUGHPUT, runs_in
 from experiments.suite import BIN_S
 from experiments.text import figure_text, schedule_names
@@ -42,9 +43,11 @@ def faults_over_time(
     latency: pd.DataFrame,
     events: pd.DataFrame,
     view: View = AUTOMATIC,
+    *,
+    context: SweepContext = NO_SUITE,
 ) -> go.Figure:
     """Plot the throughput above the p99 of the runs with faults, with a line for each protocol."""
-    layout = place_settings(worst_repeats(runs), view, x="", directions=["columns"])
+    layout = place_settings(worst_repeats(runs), context, view, x="", directions=["columns"])
     shown = runs_in(layout.points)
     bins = {run["run_id"]: window_bins(run, timeline, latency) for run in shown}
     events_by_run = {run["run_id"]: events_in_window(run, events) for run in shown}

@@ -30,9 +30,7 @@ def as_frame(table: ComparisonTable, *, by_load: bool = False) -> pd.DataFrame:
     measures = list(dict.fromkeys([question.measure, *USUAL, *further]))
     rows = table.unfolded if by_load else table.rows
     loads = LOADS if has_rates(table.points) else [question.load]
-    frame = pd.DataFrame([_columns(table, row, loads, measures) for row in rows])
-    frame.attrs = {"subject": question.subject, "measure": question.measure}
-    return frame
+    return pd.DataFrame([_columns(table, row, loads, measures) for row in rows])
 
 
 def _columns(

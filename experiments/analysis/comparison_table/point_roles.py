@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 from experiments.analysis.comparison_table.question import Question
 from experiments.analysis.comparison_table.table import ComparisonTable
 from experiments.analysis.estimates.estimate import ENDS, INTERPOLATED_MEASURES
+from experiments.analysis.sweep_context import SweepContext
 from experiments.analysis.variation import matching
 from experiments.schema.measures import MEASURES
 from experiments.schema.rows import Point, cell
@@ -40,10 +41,10 @@ _OF_READINGS = (
 )
 
 
-def with_roles(points: pd.DataFrame, question: Question) -> pd.DataFrame:
+def with_roles(points: pd.DataFrame, question: Question, context: SweepContext) -> pd.DataFrame:
     """Return points with the columns that this module names."""
     positions = np.arange(len(points))
-    table = ComparisonTable(with_columns(points, {_POSITION: positions}), question)
+    table = ComparisonTable(with_columns(points, {_POSITION: positions}), question, context)
 
     is_at_rate = bool(table.operating_point.rate_rps)
 
@@ -80,9 +81,11 @@ def as_read(points: pd.DataFrame) -> pd.DataFrame:
     return with_columns(points, {**columns, INTERPOLATED_MEASURES: interpolated})
 
 
-def with_nearest(runs: pd.DataFrame, points: pd.DataFrame, question: Question) -> pd.DataFrame:
+def with_nearest(
+    runs: pd.DataFrame, points: pd.DataFrame, question: Question, context: SweepContext
+) -> pd.DataFrame:
     """Return runs with the column that `nearest_runs` reads, given their points."""
-    nearest = points[with_roles(points, question)[READING].notna()]
+    nearest = points[with_roles(points, question, context)[READING].notna()]
     is_nearest = runs["run_id"].isin(matching(runs, nearest)["run_id"])
     return with_columns(runs, {IS_NEAREST: is_nearest.to_numpy()})
 

@@ -7,10 +7,9 @@ import pandas as pd
 
 from experiments.analysis.comparison_table.dimensions import Dimension, find_dimensions
 from experiments.analysis.comparison_table.unaffected import unaffected
-from experiments.analysis.curves.operating_point import OperatingPoint
+from experiments.analysis.sweep_context import SweepContext
 from experiments.analysis.variation import PROTOCOL, swept_settings, usual_load
 from experiments.errors import InputError
-from experiments.schema import suite_order
 from experiments.schema.measures import DOWNTIME, MEASURES, MEDIAN, P99, THROUGHPUT
 from experiments.schema.peak_roles import BEST, as_asked, has_rates, without_lower_loads
 from experiments.schema.points import CHOSEN
@@ -39,22 +38,26 @@ class Question(NamedTuple):
     """The main measure, which the bars and the ratios of the table show."""
 
     @classmethod
-    def of(cls, points: pd.DataFrame, subject: str = "", measure: str = "") -> Self:
+    def of(
+        cls, points: pd.DataFrame, context: SweepContext, subject: str = "", measure: str = ""
+    ) -> Self:
         """Return the question for one or more points.
 
         `subject` and `measure` override what the suite names or the points imply. Raise InputError
         if they do not apply to the points.
         """
-        named = suite_order.named_by_suite(points)
+        suite = context.suite
         load = usual_load(points)
         asked = as_asked(_without_steps_to_peaks(with_variants(points)))
         swept = swept_settings(asked)
         has_common_loads = load in swept
-        axes = [key for key in named.axes if key in swept and key != load]
+        axes = [key for key in suite.axes if key in swept and key != load]
         found = find_dimensions(asked, load if has_common_loads else "", axes)
         contender = _without_choices(found.pop(PROTOCOL), asked)
         found.pop(load, None)
-        dimensions = [found[key] for key in dict.fromkeys([*named.order, *found]) if key in found]
+        dimensions = [
+            found[key] for key in dict.fromkeys(["case", *suite.axes, *found]) if key in found
+        ]
 
         question = cls(contender, dimensions, load, has_common_loads, "", "")
         subjects = question.subjects
@@ -65,9 +68,9 @@ class Question(NamedTuple):
             raise InputError(f"measure {measure!r}: {one_of(measure, MAIN_MEASURES)}")
         if not subject:
             subject = (
-                named.subject if named.subject in subjects else _usual_subject(question, points)
+                suite.subject if suite.subject in subjects else _usual_subject(question, points)
             )
-        return question._replace(subject=subject, measure=measure or _main_measure(points))
+        return question._replace(subject=subject, measure=measure or _main_measure(points, context))
 
     @property
     def varied(self) -> list[str]:
@@ -110,16 +113,16 @@ def _usual_subject(question: Question, points: pd.DataFrame) -> str:
     return next((key for key in subjects if key not in idle), subjects[0])
 
 
-def _main_measure(points: pd.DataFrame) -> str:
+def _main_measure(points: pd.DataFrame, context: SweepContext) -> str:
     """Return the suite's main measure, unless a reader's operating point has no effect on that."""
-    named, chosen = suite_order.named_by_suite(points), OperatingPoint.chosen_for(points)
-    measure = named.measure if named.measure in MAIN_MEASURES else _usual_measure(points)
-    if chosen is None or chosen == OperatingPoint.of_suite(points):
+    suite, chosen = context.suite, context.chosen_point
+    measure = suite.measure if suite.measure in MAIN_MEASURES else _usual_measure(points)
+    if chosen is None or chosen == context.suite_point(points):
         return measure
     if not chosen.rate_rps:
         return THROUGHPUT
     is_at_rate = MEASURES[measure].needs_equal_load(has_rates=True)
-    return measure if is_at_rate else PERCENTILE_COLUMNS[named.percentile]
+    return measure if is_at_rate else PERCENTILE_COLUMNS[suite.percentile]
 
 
 def _usual_measure(points: pd.DataFrame) -> str:

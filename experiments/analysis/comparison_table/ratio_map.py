@@ -13,7 +13,6 @@ from experiments.analysis.comparison_table.table import ComparisonTable, Row, Va
 from experiments.analysis.estimates.cell import Cell
 from experiments.analysis.estimates.ratio import Ratio
 from experiments.analysis.variation import KEYS
-from experiments.schema import suite_order
 from experiments.schema.measures import MEDIAN, THROUGHPUT
 from experiments.schema.peak_roles import is_searched_peak
 from experiments.suite import AUTO
@@ -57,7 +56,7 @@ class RatioMap:
         question = table.question
         if question.measure != THROUGHPUT or len(table.keys) != 2:
             return None
-        if question.has_common_loads or suite_order.baseline_name(table.points):
+        if question.has_common_loads or table.context.baseline.name:
             return None
         if not all(key in KEYS and len(table.values(key)) > 1 for key in table.keys):
             return None
@@ -79,7 +78,7 @@ class RatioMap:
     @property
     def has_price(self) -> bool:
         """Whether there are prices, or will be once the sweep reaches its reference rate."""
-        is_automatic = suite_order.named_by_suite(self.table.points).load == AUTO
+        is_automatic = self.table.context.suite.load == AUTO
         return is_automatic or bool(self.ratios(MEDIAN))
 
     def row(self, contender: Values, x: Any, y: Any) -> Row | None:

@@ -19,15 +19,14 @@ from experiments.analysis.comparison_table.question import Question
 from experiments.analysis.comparison_table.unaffected import Unaffected, unaffected
 from experiments.analysis.curves.curve import Curve, with_throughput
 from experiments.analysis.curves.light_load import is_busy
-from experiments.analysis.curves.operating_point import OperatingPoint, p99_limit_ms
 from experiments.analysis.estimates.cell import Cell
 from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.estimates.ratio import Ratio
 from experiments.analysis.estimates.speedups import best_of, falls_short_of_peak
 from experiments.analysis.reference_rate import is_at_reference_rate
 from experiments.analysis.saturation import is_machine_bound, is_unsaturated
+from experiments.analysis.sweep_context import SweepContext
 from experiments.analysis.variation import rows_of
-from experiments.schema import suite_order
 from experiments.schema.bottleneck import Bottleneck
 from experiments.schema.measures import DOWNTIME, MEAN_LATENCY, MEASURES, MEDIAN, THROUGHPUT
 from experiments.schema.peak_roles import (
@@ -177,19 +176,20 @@ def load_of(point: Point) -> Values:
 class ComparisonTable:
     """The comparison table of one or more points."""
 
-    def __init__(self, points: pd.DataFrame, question: Question) -> None:
+    def __init__(self, points: pd.DataFrame, question: Question, context: SweepContext) -> None:
         self.points = with_variants(points)
         self.question = question
+        self.context = context
         self._combination = [*question.varied, *([REGION] if REGION in points else [])]
         self._with_load = [*self._combination, question.load]
         self.is_folded = question.subject != question.load
         self.keys = self._combination if self.is_folded else self._with_load
         """The settings that tell the `rows` of one protocol apart."""
         self.has_rates = has_rates(points)
-        self.operating_point = OperatingPoint.of(points)
-        self._is_searched = self.operating_point == OperatingPoint.of_suite(points)
+        self.operating_point = context.operating_point(points)
+        self._is_searched = self.operating_point == context.suite_point(points)
         # The limit applies to the p99 of all regions together, which split points lack.
-        self.p99_limit_ms = 0.0 if REGION in points else p99_limit_ms(points)
+        self.p99_limit_ms = 0.0 if REGION in points else self.operating_point.p99_limit_ms
 
     @property
     def rows(self) -> Sequence[Row]:
@@ -246,7 +246,7 @@ class ComparisonTable:
     def values(self, key: str) -> list[Any]:
         """Return the values of one of the `keys` across the `rows`, in order."""
         distinct = {row.settings[key] for row in self.rows}
-        return sorted(distinct, key=suite_order.sort_key(self.points, key))
+        return sorted(distinct, key=self.context.suite.order.sort_key(key))
 
     def against_protocol(self, row: Row, measure: str = "") -> Ratio | None:
         """Return a row's measure, by default the main one, relative to the first protocol."""
@@ -261,7 +261,7 @@ class ComparisonTable:
         """The points of each contender and combination, ordered by load."""
         points = self.points.sort_values(self.question.load, kind="stable")
         if self.has_rates:  # A peak has no rate, but is the highest load.
-            points[_AT_REFERENCE_RATE] = is_at_reference_rate(points)
+            points[_AT_REFERENCE_RATE] = is_at_reference_rate(points, self.context)
             points = points.sort_values("peak_role", key=lambda role: role != RATE, kind="stable")
         asked = as_asked(points)
         contenders = rows_of(asked, self.question.contender.keys)
@@ -303,7 +303,7 @@ class ComparisonTable:
 
     def _own_limit_ms(self, point: Point) -> float:
         """Return the p99 limit of a point's sweep, or 0. A baseline may have its own."""
-        limits_ms = suite_order.differing_limits_ms(self.points)
+        limits_ms = self.context.differing_limits_ms
         return limits_ms[cell(point, FOLDER)] if limits_ms else self.p99_limit_ms
 
     def _at_one_load(self, row: Row, point: Point | None = None) -> Row:
@@ -337,7 +337,7 @@ class ComparisonTable:
                 row.baseline = by_place.get((*row.settings.values(), *self.contenders[0]))
         if subject in keys and places and not self.has_idle_subject:
             at = keys.index(subject)
-            order = suite_order.sort_key(self.points, subject)
+            order = self.context.suite.order.sort_key(subject)
             first = min({place[at] for place in places}, key=order)
             for place in places:
                 row, origin = by_place[place], by_place.get((*place[:at], first, *place[at + 1 :]))
@@ -360,6 +360,6 @@ class ComparisonTable:
         ranks = []
         for index, key in enumerate(keys):
             distinct = {place[index] for place in places}
-            values = sorted(distinct, key=suite_order.sort_key(self.points, key))
+            values = sorted(distinct, key=self.context.suite.order.sort_key(key))
             ranks.append({value: rank for rank, value in enumerate(values)})
         return sorted(places, key=lambda place: list(map(dict.get, ranks, place, strict=True)))

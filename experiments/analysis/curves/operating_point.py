@@ -1,19 +1,13 @@
 """The *operating point* of a sweep: where its curves are compared.
 
 That is at their peaks, within a p99 limit, or at a request rate. The suite gives the default. A
-reader of the finished result may choose another, which changes no run. Like the suite's question,
-the choice travels in the `DataFrame.attrs` of runs and points, so every table and figure sees it.
+reader of the finished result may choose another, which changes no run. `SweepContext` holds both.
 """
 
 from numbers import Real
 from typing import Any, NamedTuple, Self
 
-import pandas as pd
-
 from experiments.errors import InputError, quoted
-from experiments.schema.peak_roles import has_rates
-from experiments.schema.suite_order import CHOSEN_POINT, named_by_suite
-from experiments.schema.wide_tables import Attribute
 
 _LOWEST, _HIGHEST = 0.001, 1e9
 _RANGE = f"a number from {_LOWEST} to {_HIGHEST:,.0f}"
@@ -24,21 +18,6 @@ class OperatingPoint(NamedTuple):
 
     p99_limit_ms: float = 0.0
     rate_rps: float = 0.0
-
-    @classmethod
-    def of(cls, table: pd.DataFrame) -> Self:
-        """Return the operating point of runs or points: the reader's, or else the suite's."""
-        return cls.chosen_for(table) or cls.of_suite(table)
-
-    @classmethod
-    def of_suite(cls, table: pd.DataFrame) -> Self:
-        """Return what the suite asks. While there are only peaks, its limit cannot apply."""
-        return cls(named_by_suite(table).p99_limit_ms if has_rates(table) else 0.0)
-
-    @classmethod
-    def chosen_for(cls, table: pd.DataFrame) -> Self | None:
-        """Return the reader's choice, if `with_choice` has attached one."""
-        return cls(*table.attrs[CHOSEN_POINT]) if CHOSEN_POINT in table.attrs else None
 
     @classmethod
     def given(cls, p99_limit_ms: Any = None, rate_rps: Any = None) -> Self | None:
@@ -70,20 +49,6 @@ class OperatingPoint(NamedTuple):
     def is_peak(self) -> bool:
         """Whether it has neither a limit nor a rate."""
         return not (self.p99_limit_ms or self.rate_rps)
-
-
-def with_choice(table: pd.DataFrame, chosen: OperatingPoint | None) -> pd.DataFrame:
-    """Return runs or points with a reader's operating point, or without one."""
-    table = table.copy(deep=False)
-    table.attrs = {key: value for key, value in table.attrs.items() if key != CHOSEN_POINT}
-    if chosen:
-        table.attrs[CHOSEN_POINT] = Attribute(chosen)
-    return table
-
-
-def p99_limit_ms(table: pd.DataFrame) -> float:
-    """Return the limit at the operating point of some runs or points, or 0."""
-    return OperatingPoint.of(table).p99_limit_ms
 
 
 def _is_in_range(value: Any) -> bool:

@@ -60,7 +60,6 @@ def aggregate_repeats(runs: pd.DataFrame) -> pd.DataFrame:
     )
     measured = (*METRICS, duets.RELATIVE) if duets.RELATIVE in valid else METRICS
     points = pd.concat([medians(valid, POINT, measured), further_columns], axis=1)
-    points.attrs = runs.attrs  # See `suite_order`.
     return points.copy()  # Copying joins the columns; pandas warns of fragmented tables.
 
 
@@ -114,7 +113,6 @@ def medians(rows: pd.DataFrame, keys: Iterable[str], columns: Iterable[str]) -> 
     priors = {name: share.groupby(point_id).max() for name, share in noise.priors(rows).items()}
     about_repeats = settings.assign(repeats=repeats, precision=asked_precision, **priors)
     points = pd.concat([about_repeats, *measure_tables], axis=1)
-    points.attrs = rows.attrs
     return _with_caveats(points, rows, point_id)
 
 

@@ -7,8 +7,8 @@ from typing import Any, NamedTuple
 
 import pandas as pd
 
+from experiments.analysis.last_suite import LastSuite
 from experiments.analysis.warnings.templates import Facts
-from experiments.schema import suite_order
 from experiments.schema.bottleneck import OF_SETTINGS, Cause
 from experiments.suite import AUTO
 from experiments.suite.run_config import KINDS, Value
@@ -35,10 +35,10 @@ class Fix(NamedTuple):
             for key, value in self.change.items()
         )
 
-    def keeping_axes(self, runs: pd.DataFrame) -> Fix:
+    def keeping_axes(self, runs: pd.DataFrame, suite: LastSuite) -> Fix:
         """Return a fix that adds its numbers to the suite's axes, which `--set` would replace."""
         change = dict(self.change)
-        for key in change.keys() & suite_order.named_by_suite(runs).axes:
+        for key in change.keys() & suite.axes:
             if not isinstance(change[key], str):
                 values = sorted({*runs[key], change[key]})
                 change[key] = f"[{', '.join(f'{value:.12g}' for value in values)}]"

@@ -12,6 +12,8 @@ from typing import NamedTuple, get_args
 import pandas as pd
 
 from actors.notation.formatting import joined
+from experiments.analysis.last_suite import LastSuite
+from experiments.analysis.sweep_context import SweepContext
 from experiments.analysis.variation import matching
 from experiments.analysis.warnings import templates
 from experiments.analysis.warnings.affected_points import PointNames
@@ -59,12 +61,12 @@ class RuleSummary(NamedTuple):
         return joined(f"{self.message}.", self.affected, self.advice)
 
 
-def check_results(runs: pd.DataFrame) -> pd.DataFrame:
+def check_results(runs: pd.DataFrame, context: SweepContext) -> pd.DataFrame:
     """Return the warnings about runs: a row for each run, rule and percentile, with `COLUMNS`.
 
     If the runs have a `folder`, so do the warnings.
     """
-    tables = facts_by_scope(runs)
+    tables = facts_by_scope(runs, context)
     folder = ["folder"] if "folder" in runs else []
     rows = []
     for name, rule in RULES.items():
@@ -105,27 +107,43 @@ def check_comparable(runs: pd.DataFrame) -> pd.DataFrame:
     return affected_runs.assign(rule=MIXED_FRAMES, severity=rule.severity, words=messages)
 
 
-def group_by_rule(warnings: pd.DataFrame, runs: pd.DataFrame | None = None) -> list[RuleSummary]:
-    """Return a summary of the warnings of each rule: errors, then warnings, then notes.
+def group_by_rule(warnings: pd.DataFrame) -> list[RuleSummary]:
+    """Return a summary of the warnings of each rule: errors, then warnings, then notes."""
+    return _with_strictest_fixes([summary for summary, _ in _by_rule(warnings)])
 
-    If `runs` are given, each summary names its points among them, and omits a fix that other runs
-    have already applied.
+
+def group_by_rule_among(
+    warnings: pd.DataFrame, runs: pd.DataFrame, suite: LastSuite
+) -> list[RuleSummary]:
+    """Like `group_by_rule`, but each summary names its points among the `runs` of a suite.
+
+    A fix keeps the suite's axes, and is omitted if other runs have already applied it.
     """
-    point_names = None if runs is None or warnings.empty else PointNames(runs)
+    if warnings.empty:
+        return []
+    point_names = PointNames(runs)
     summaries = []
-    for name, of_rule in warnings.groupby("rule", sort=False):
-        summary = _summarise(str(name), list(of_rule["words"]))
-        if point_names is not None:
-            summary = summary._replace(points=point_names.describe(of_rule))
-        if runs is not None and _is_already_applied(summary, of_rule, runs):
-            summary = summary._replace(fix=None)
-        summaries.append(summary)
+    for summary, of_rule in _by_rule(warnings):
+        fix = None if _is_already_applied(summary, of_rule, runs) else summary.fix
+        summaries.append(summary._replace(points=point_names.describe(of_rule), fix=fix))
+    return [
+        each._replace(fix=each.fix.keeping_axes(runs, suite)) if each.fix else each
+        for each in _with_strictest_fixes(summaries)
+    ]
+
+
+def _by_rule(warnings: pd.DataFrame) -> list[tuple[RuleSummary, pd.DataFrame]]:
+    """Return the summary and the warnings of each rule, the most severe first."""
+    found = [
+        (_summarise(str(name), list(of_rule["words"])), of_rule)
+        for name, of_rule in warnings.groupby("rule", sort=False)
+    ]
     severities = get_args(Severity)
-    summaries.sort(key=lambda summary: severities.index(summary.rule.severity))
-    fixes = [_strictest_fix(each, summaries) for each in summaries]
-    if runs is not None:
-        fixes = [fix.keeping_axes(runs) if fix else None for fix in fixes]
-    return [each._replace(fix=fix) for each, fix in zip(summaries, fixes, strict=True)]
+    return sorted(found, key=lambda pair: severities.index(pair[0].rule.severity))
+
+
+def _with_strictest_fixes(summaries: Sequence[RuleSummary]) -> list[RuleSummary]:
+    return [each._replace(fix=_strictest_fix(each, summaries)) for each in summaries]
 
 
 def _is_already_applied(summary: RuleSummary, warnings: pd.DataFrame, runs: pd.DataFrame) -> bool:

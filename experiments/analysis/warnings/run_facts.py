@@ -16,6 +16,7 @@ from actors.notation.formatting import round_significant
 from actors.protocols.clients.latency_histogram import BUCKET_WIDTH
 from actors.protocols.registry import PROTOCOLS
 from experiments.analysis.estimates.noise import were_random
+from experiments.analysis.sweep_context import SweepContext
 from experiments.analysis.warnings.rule import Scope
 from experiments.metrics import offered_load
 from experiments.metrics.bottlenecks.detection import batch_share, doubt_about
@@ -29,7 +30,6 @@ from experiments.schema.points import POINT, varying
 from experiments.schema.real_hosts import on_real_hosts
 from experiments.schema.rows import Run, runs_in
 from experiments.schema.run_annotations import CHECK_GAP, annotation_of
-from experiments.schema.suite_order import named_by_suite
 from experiments.schema.tail_samples import SAMPLES_MIN
 from experiments.schema.validity import OTHER_HARDWARE, has_failed, is_undecided, is_valid
 from experiments.storage.placements import MISPLACED
@@ -51,14 +51,14 @@ Columns = dict[str, Any]
 """New columns by name. Each has a value for every run, or one value for all."""
 
 
-def facts_by_scope(runs: pd.DataFrame) -> Mapping[Scope, pd.DataFrame]:
+def facts_by_scope(runs: pd.DataFrame, context: SweepContext) -> Mapping[Scope, pd.DataFrame]:
     """Return the rows of each rule scope, with the derived columns.
 
     The column `percentile` names the percentile that a row is about, and is empty in most scopes.
     """
     runs = runs.assign(percentile="")
     is_counted = is_valid(runs)
-    valid = _with_facts_of_valid(runs[is_counted])
+    valid = _with_facts_of_valid(runs[is_counted], context)
     # Beside request rates, no table or figure shows the latency at a peak.
     is_unshown = (valid["peak_role"] == AT) & has_rates(valid)
     with_latencies = valid[~(_is_overloaded(valid) | is_unshown)]
@@ -99,10 +99,10 @@ def _with_facts_of_invalid(runs: pd.DataFrame) -> pd.DataFrame:
     )
 
 
-def _with_facts_of_valid(runs: pd.DataFrame) -> pd.DataFrame:
+def _with_facts_of_valid(runs: pd.DataFrame, context: SweepContext) -> pd.DataFrame:
     return runs.assign(
         **_facts_of_each_run(runs),
-        **_facts_of_load(runs),
+        **_facts_of_load(runs, context),
         **_facts_of_curves(runs),
         **_facts_of_folder(runs),
     )
@@ -155,14 +155,14 @@ def _weakness_of_verdict(run: Run) -> str:
     return run["undecided"] if is_undecided(run) else annotation_of(run, CHECK_GAP)
 
 
-def _facts_of_load(runs: pd.DataFrame) -> Columns:
+def _facts_of_load(runs: pd.DataFrame, context: SweepContext) -> Columns:
     """Return the facts about the requests, and about whether the system kept up with them."""
     # A fault raises the mean latency only after the warm-up, and no warm-up ends an overload.
     is_steady = (runs["faults"] == "") & offered_load.sustained_load(runs)
     is_pool = np.array([bottleneck.Bottleneck.of(run).is_pool for run in runs_in(runs)], bool)
     has_small_pool = _is_overloaded(runs) & is_pool
     sign = offered_load.overload_sign(runs).mask(has_small_pool, "")
-    ends_curve = (sign != "") & _has_further_rate(runs)
+    ends_curve = (sign != "") & _has_further_rate(runs, context)
     is_saturated = runs["limited_by"].isin(bottleneck.RESOURCES)
     exceeds_capacity = runs["arrival_rate_rps"] > runs["capacity_rps"]
     return {
@@ -171,7 +171,7 @@ def _facts_of_load(runs: pd.DataFrame) -> Columns:
         "overloads_resource": _is_overloaded(runs) & (is_saturated | exceeds_capacity),
         "ends_curve": ends_curve,
         "is_client_late": _is_client_late(runs),
-        "should_fill_link": named_by_suite(runs).fills_link,
+        "should_fill_link": context.suite.fills_link,
         "steady_latency_s": 1e-3 * runs["latency_ms_mean"].where(is_steady),
         "answered_share": runs["throughput_rps"] / runs["arrival_rate_rps"],
         "overload_sign": sign.mask(ends_curve, ""),
@@ -185,12 +185,11 @@ def _facts_of_load(runs: pd.DataFrame) -> Columns:
     }
 
 
-def _has_further_rate(runs: pd.DataFrame) -> pd.Series[bool]:
+def _has_further_rate(runs: pd.DataFrame, context: SweepContext) -> pd.Series[bool]:
     """Return which runs have a rate above the reference rate that `load = "auto"` has chosen."""
     rates_rps = runs["arrival_rate_rps"].where(runs["peak_role"] == RATE)
     is_further = rates_rps > rates_rps.groupby(runs["case"]).transform("min")
-    named = named_by_suite(runs)
-    return is_further & (rates_rps > named.stored_rate_rps) & (not named.first_rate_rps)
+    return is_further & (rates_rps > context.stored_rate_rps) & (not context.suite.first_rate_rps)
 
 
 def _is_client_late(runs: pd.DataFrame) -> pd.Series[bool]:

@@ -12,6 +12,7 @@ from functools import cached_property
 
 import pandas as pd
 
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.analysis.warnings.fixes import Change, Fix, FixRecipe
 from experiments.analysis.warnings.result_checks import at_percentile, check_results, group_by_rule
 from experiments.analysis.warnings.rule import Rule
@@ -70,7 +71,7 @@ class Corrections:
         if not measured:
             return {}
         tail_column = Method.of(self._suite).tail_column
-        warnings = at_percentile(check_results(pd.DataFrame(measured)), tail_column)
+        warnings = at_percentile(check_results(pd.DataFrame(measured), NO_SUITE), tail_column)
         pairs = zip(warnings["rule"], warnings["run_id"], strict=True)
         is_fixed = [self._invalidates(RULES[name], rows[run_id]) for name, run_id in pairs]
         return {

@@ -12,7 +12,6 @@ import pandas as pd
 
 from actors.notation.formatting import format_values, listed
 from experiments.analysis.curves.curve import RESOLUTION
-from experiments.analysis.curves.operating_point import p99_limit_ms
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.estimates.precision import (
     MEASURES,
@@ -23,6 +22,7 @@ from experiments.analysis.estimates.precision import (
 )
 from experiments.analysis.reference_rate import reference_order
 from experiments.analysis.regressions import group_by_point
+from experiments.analysis.sweep_context import SweepContext
 from experiments.metrics.measurement_window import measured_window
 from experiments.metrics.stopping_rule import CHANGE_SHARE_MAX, INTERVAL_SHARE_MAX
 from experiments.schema.bottleneck import RESOURCES, SATURATED_SHARE
@@ -78,16 +78,16 @@ def peaks(runs: pd.DataFrame) -> Iterator[str]:
         yield f"In {unsaturated} of {len(peak_points)} configurations, no resource was saturated."
 
 
-def rates(runs: pd.DataFrame) -> Iterator[str]:
+def rates(runs: pd.DataFrame, context: SweepContext) -> Iterator[str]:
     """Describe how `load = "auto"` has measured the latency."""
-    if rates_rps := reference_order(runs):
+    if rates_rps := reference_order(runs, context):
         yield (
             "We measured latency in open loops, and compare it at a reference rate of "
             f"{format_values(rates_rps[:1])} requests/s."
         )
-    if both := both_limits_phrase(runs):
+    if both := both_limits_phrase(context):
         yield f"We report the throughput {both}."
-    elif limit_ms := p99_limit_ms(runs):
+    elif limit_ms := context.operating_point(runs).p99_limit_ms:
         yield (
             f"We report the highest request rate with a p99 latency of at most {limit_ms:,g} ms, "
             f"found to within {RESOLUTION - 1:.0%}."

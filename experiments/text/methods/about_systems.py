@@ -11,7 +11,7 @@ import pandas as pd
 from numpy.typing import ArrayLike
 
 from actors.notation.formatting import counted_values, format_values, listed
-from experiments.analysis.last_suite import last_survey
+from experiments.analysis.last_suite import LastSuite
 from experiments.analysis.real_cores import CoreKind, cores_by_kind, has_lifted_quota
 from experiments.analysis.real_hardware import has_clients_on_hosts
 from experiments.schema.rows import are_external
@@ -52,9 +52,9 @@ def hosts(runs: pd.DataFrame) -> Iterator[str]:
     yield from _about_some(runs, has_clients_on_hosts(runs), "clients shared a node with a host")
 
 
-def surveyed_links(runs: pd.DataFrame) -> Iterator[str]:
-    """Describe the links that the survey of the runs' last suite has measured."""
-    return survey_sentences(last_survey(None, runs))
+def surveyed_links(suite: LastSuite) -> Iterator[str]:
+    """Describe the links that a suite's survey has measured."""
+    return survey_sentences(suite.survey)
 
 
 def _links_clause(runs: pd.DataFrame) -> str:

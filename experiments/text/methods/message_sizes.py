@@ -37,7 +37,7 @@ def with_message_sizes(runs: pd.DataFrame, folder: Path | None) -> pd.DataFrame:
                 for index, run in fastest.to_dict("index").items()
             }
     measured = pd.DataFrame.from_dict(sizes, "index", float, SIZES)
-    return runs.assign(**{key: measured[key] for key in SIZES})  # `join` would lose `attrs`.
+    return runs.assign(**{key: measured[key] for key in SIZES})
 
 
 def _mean_sizes(run: Run, counters: pd.DataFrame) -> tuple[float, float]:

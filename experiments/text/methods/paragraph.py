@@ -1,18 +1,21 @@
 """Describes how results were measured, as the methods paragraph of a paper.
 
-The paragraph is the sentences of `SUBJECTS`. A subject is a function that takes the valid runs and
+The paragraph is the sentences of `_subjects`. A subject is a function that takes the valid runs and
 yields plain sentences about them, or none if it does not apply. It cites by `references.cite`.
 Each `about_*` module lists the settings that it covers in `DESCRIBED`. All other changed settings
 appear by name, so none is lost.
 """
 
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 import pandas as pd
 
 from actors.notation.formatting import counted_values, format_values, listed
-from experiments.analysis.last_suite import last_chosen, with_last_suite
+from experiments.analysis.last_suite import LastSuite
+from experiments.analysis.sweep_context import SweepContext
 from experiments.schema.points import is_planned
 from experiments.schema.rows import are_external
 from experiments.schema.run_annotations import IMPLIED_OPTIONS, annotations_in
@@ -52,24 +55,27 @@ _DESCRIBED = {
 }
 
 
-def methods_paragraph(runs: pd.DataFrame, language: Language, folder: Path | None = None) -> str:
+def methods_paragraph(
+    runs: pd.DataFrame, context: SweepContext, language: Language, folder: Path | None = None
+) -> str:
     """Return a paragraph about some runs, of which at least one is valid.
 
     If their result `folder` is given, the paragraph includes the sizes of requests and replies.
     """
-    return references.write(_paragraph(runs, folder), language)
+    return references.write(_paragraph(runs, context, folder), language)
 
 
-def cited(runs: pd.DataFrame) -> list[str]:
+def cited(runs: pd.DataFrame, context: SweepContext) -> list[str]:
     """Return the keys of the references that `methods_paragraph` cites."""
-    return references.cited_in(_paragraph(runs, None))
+    return references.cited_in(_paragraph(runs, context, None))
 
 
-def _paragraph(runs: pd.DataFrame, folder: Path | None) -> str:
+def _paragraph(runs: pd.DataFrame, context: SweepContext, folder: Path | None) -> str:
     valid = with_plain_texts(runs[is_valid(runs)].reset_index(drop=True))
     valid = with_message_sizes(valid, folder)
-    valid = with_last_suite(valid, folder) if folder else valid
-    sentences = [sentence for subject in SUBJECTS for sentence in subject(valid)]
+    # No reader's operating point changes how the runs were made.
+    subjects = _subjects(replace(context, chosen_point=None))
+    sentences = [sentence for subject in subjects for sentence in subject(valid)]
     return " ".join([*sentences, *about_measurement.exclusions(runs)])
 
 
@@ -142,42 +148,43 @@ def _other_settings(runs: pd.DataFrame) -> Iterator[str]:
         yield f"Paxoscope chose {listed(planned)} automatically for each point."
 
 
-def _defaults(runs: pd.DataFrame) -> Iterator[str]:
+def _defaults(runs: pd.DataFrame, suite: LastSuite) -> Iterator[str]:
     """Say which of the open settings Paxoscope has chosen."""
-    return chosen_sentences(last_chosen(runs), runs["fitted"].unique())
+    return chosen_sentences(suite.chosen, runs["fitted"].unique())
 
 
-SUBJECTS: Sequence[Callable[[pd.DataFrame], Iterator[str]]] = (
-    _systems,
-    _groups,
-    about_workload.load,
-    about_workload.independence,
-    about_workload.service,
-    about_workload.operations,
-    about_workload.traced_operations,
-    about_workload.keys,
-    about_workload.sizes,
-    about_workload.reads,
-    about_hosts.backends,
-    about_systems.hosts,
-    about_systems.surveyed_links,
-    about_systems.clients,
-    about_hosts.regions,
-    about_hosts.network,
-    about_hosts.cpu,
-    about_hosts.storage,
-    about_hosts.unequal_hosts,
-    about_hosts.faults,
-    about_hosts.timeouts,
-    _implied_elections,
-    _other_settings,
-    _defaults,
-    about_measurement.peaks,
-    about_measurement.rates,
-    about_measurement.durations,
-    about_measurement.steady_state,
-    about_measurement.intervals,
-    about_measurement.stopping_rule,
-    about_measurement.checks,
-)
-"""The subjects of the paragraph, in order."""
+def _subjects(context: SweepContext) -> Sequence[Callable[[pd.DataFrame], Iterator[str]]]:
+    """Return the subjects of the paragraph, in order."""
+    return (
+        _systems,
+        _groups,
+        about_workload.load,
+        about_workload.independence,
+        about_workload.service,
+        about_workload.operations,
+        about_workload.traced_operations,
+        about_workload.keys,
+        about_workload.sizes,
+        about_workload.reads,
+        about_hosts.backends,
+        about_systems.hosts,
+        lambda _: about_systems.surveyed_links(context.suite),
+        about_systems.clients,
+        about_hosts.regions,
+        about_hosts.network,
+        about_hosts.cpu,
+        about_hosts.storage,
+        about_hosts.unequal_hosts,
+        about_hosts.faults,
+        about_hosts.timeouts,
+        _implied_elections,
+        _other_settings,
+        partial(_defaults, suite=context.suite),
+        about_measurement.peaks,
+        partial(about_measurement.rates, context=context),
+        about_measurement.durations,
+        about_measurement.steady_state,
+        about_measurement.intervals,
+        about_measurement.stopping_rule,
+        about_measurement.checks,
+    )

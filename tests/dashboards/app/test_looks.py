@@ -10,11 +10,12 @@ from playwright.sync_api import Browser, Error, Page, expect
 
 from dashboards.app import server
 from dashboards.app.components import graph
-from dashboards.figures.selection.figures import figure as figure_of
+from dashboards.figures.selection.figures import figure_of
 from dashboards.figures.time_series.faults import runs_with_faults
 from dashboards.figures.time_series.run import run_over_time
 from dashboards.report import plotly_script
 from dashboards.report.html import embed_figure
+from experiments.analysis.sweep import Sweep
 from experiments.storage import store
 from tests.dashboards.app.browsing import VIEWPORT, Site, open_site
 from tests.support.pages.contrast import LOWEST_CONTRAST
@@ -134,7 +135,7 @@ def test_tick_labels_do_not_overprint_on_a_phone(browser: Browser, tmp_path: Pat
     """In the dashboard and in a report. A wider window has all labels again."""
     clients = 3, 5, 8, 15, 30, 50, 100, 200, 300, 500, 1000, 2000, 4000  # Too many to be the ticks.
     write_results(tmp_path / "one", runs_of(clients=clients, repeats=1))
-    figure = embed_figure(figure_of(tmp_path / "one", "throughput_by_clients"))
+    figure = embed_figure(figure_of(Sweep.read(tmp_path / "one"), "throughput_by_clients"))
     report = f"<!doctype html><script>{plotly_script.text()}</script>{figure}"
     with open_site(browser, tmp_path) as site:
         for show in (lambda: site.open("/runs"), lambda: site.page.set_content(report)):

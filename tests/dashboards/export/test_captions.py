@@ -17,13 +17,17 @@ from dashboards.figures.time_series.faults import runs_with_faults
 from dashboards.figures.tuning import readers, reads_and_writes
 from experiments.analysis.estimates.estimate import AT_LEAST
 from experiments.analysis.estimates.points import aggregate_repeats
+from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.text.markup import latex_text
 from tests.support.results.grids import grid_runs
 from tests.support.results.result_set import results_with_faults, runs_of
 
 
 def caption(plot: theme.FigureType[...], runs: pd.DataFrame) -> str:
-    return captions.of_figure(plot, entry_of(plot).draw(Path(), runs), runs)
+    return captions.of_figure(
+        plot, entry_of(plot).draw_all(Sweep(runs, NO_SUITE, Path())), runs, NO_SUITE
+    )
 
 
 def offered(*served_shares: float) -> pd.DataFrame:
@@ -37,7 +41,7 @@ def offered(*served_shares: float) -> pd.DataFrame:
 
 def test_the_captions_of_the_catalogue_use_exactly_the_known_phrases() -> None:
     used = re.findall(r"\{(\w+)\}", " ".join(each.plot.caption for each in CATALOGUE.values()))
-    assert {*used} == {*captions._PHRASES}
+    assert {*used} == {*captions._phrases(NO_SUITE)}
 
 
 @pytest.mark.long
@@ -87,7 +91,7 @@ def test_the_setup_has_only_the_value_that_a_figure_prints() -> None:
 @pytest.mark.system
 def test_a_caption_over_time_names_the_fault_and_no_repeats_that_are_missing() -> None:
     results = results_with_faults("2 kill host leader")
-    text = captions.of_figure(runs_with_faults, runs_with_faults(*results), results.runs)
+    text = captions.of_figure(runs_with_faults, runs_with_faults(*results), results.runs, NO_SUITE)
     assert "killed at 2 s" in text
     assert "repeats" not in text
 
@@ -95,8 +99,8 @@ def test_a_caption_over_time_names_the_fault_and_no_repeats_that_are_missing() -
 def test_record_size_is_not_called_request_size() -> None:
     runs = runs_of(clients=(10,)).assign(service="kv")
     runs = pd.concat([runs, runs.assign(request_bytes=1000)], ignore_index=True)
-    figure = entry_of(throughput_by_request_size).draw(Path(), runs)
-    assert "record size" in captions.of_figure(throughput_by_request_size, figure, runs)
+    figure = entry_of(throughput_by_request_size).draw_all(Sweep(runs, NO_SUITE, Path()))
+    assert "record size" in captions.of_figure(throughput_by_request_size, figure, runs, NO_SUITE)
     assert "Request size" not in figure.to_json()
 
 
@@ -115,7 +119,9 @@ def test_the_setup_says_where_the_clients_were() -> None:
 def test_the_grey_of_a_fault_is_explained_once() -> None:
     tables = results_with_faults("2 cut host leader; +3 heal")
     assert (
-        captions.of_figure(runs_with_faults, runs_with_faults(*tables), tables.runs).count("Grey")
+        captions.of_figure(
+            runs_with_faults, runs_with_faults(*tables), tables.runs, NO_SUITE
+        ).count("Grey")
         == 1
     )
 

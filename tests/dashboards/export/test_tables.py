@@ -9,9 +9,9 @@ import pytest
 from dashboards.export.tables import result_table, to_latex, to_markdown
 from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.sweep import Sweep
-from experiments.schema import suite_order
+from experiments.analysis.sweep_context import NO_SUITE
 from tests.support.results.result_set import failed, results_with_faults, runs_of
-from tests.support.sweeps import missed_peaks, speedup_by_hosts, sweep_of, without_noise
+from tests.support.sweeps import context_of, missed_peaks, speedup_by_hosts, sweep_of, without_noise
 
 TABLE = pd.DataFrame(
     {
@@ -27,7 +27,7 @@ def rows(latex: str) -> list[str]:
 
 
 def table_of(runs: pd.DataFrame) -> pd.DataFrame:
-    return result_table(Sweep(runs).table())
+    return result_table(Sweep(runs, NO_SUITE).table())
 
 
 def test_latex_aligns_numbers_at_their_decimal_points() -> None:
@@ -105,12 +105,10 @@ def test_a_bounded_ratio_is_rounded_to_its_safe_side(
 
 
 def test_the_table_has_the_measure_of_its_ratios() -> None:
-    table = result_table(Sweep(sweep_of()).table(measure="cpu_us_per_request"))
+    table = result_table(Sweep(sweep_of(), NO_SUITE).table(measure="cpu_us_per_request"))
     assert ["CPU" in title for title in table][-2:] == [True, True]
 
 
 def test_the_percentile_of_the_table_is_the_suites_choice() -> None:
-    runs = sweep_of()
-    suite_order.remember(runs, {"percentile": "p99.9"})
-    titles = " ".join(result_table(Sweep(runs).table()))
+    titles = " ".join(result_table(Sweep(sweep_of(), context_of(percentile="p99.9")).table()))
     assert re.findall(r"p[\d.]+", titles) == ["p50", "p99.9"]

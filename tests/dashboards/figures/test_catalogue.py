@@ -10,6 +10,8 @@ from dashboards import figures
 from dashboards.figures.catalogue import CATALOGUE
 from dashboards.figures.drawing.view import View
 from dashboards.figures.style.theme import FigureType
+from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.errors import InputError
 from tests.support.results.designs import offloaded_runs
 from tests.support.results.result_set import results_with_faults, runs_of
@@ -38,13 +40,17 @@ def test_the_catalogue_has_every_figure_that_stored_results_can_have() -> None:
 )
 def test_a_choice_that_a_figure_would_ignore_is_refused(name: str, view: View) -> None:
     with pytest.raises(InputError, match="not supported"):
-        CATALOGUE[name].draw(Path(), runs_of(repeats=1), view)
+        CATALOGUE[name].draw_all(Sweep(runs_of(repeats=1), NO_SUITE, Path()), view)
 
 
 @pytest.mark.long
 def test_a_filter_that_leaves_nothing_to_show_is_refused() -> None:
     with pytest.raises(InputError, match="filter matches no"):
-        CATALOGUE["relief"].draw(Path(), offloaded_runs(), View(where={"protocol": "raft"}))
+        CATALOGUE["relief"].draw_all(
+            Sweep(offloaded_runs(), NO_SUITE, Path()), View(where={"protocol": "raft"})
+        )
     runs = results_with_faults("", "2 kill host leader").runs
     with pytest.raises(InputError, match="filter matches no"):
-        CATALOGUE["runs_with_faults"].draw(Path(), runs, View(where={"faults": ""}))
+        CATALOGUE["runs_with_faults"].draw_all(
+            Sweep(runs, NO_SUITE, Path()), View(where={"faults": ""})
+        )

@@ -1,13 +1,12 @@
 """The figure that compares the ways to offload a leader."""
 
-import math
-
 import pandas as pd
 import pytest
 
 from dashboards.figures.designs import designs, has_designs
 from dashboards.figures.selection import figures
 from experiments.analysis.estimates.points import aggregate_repeats
+from experiments.analysis.sweep_context import NO_SUITE
 from tests.support.results.designs import GAINS, PEAKS, PRICES, runs_with
 
 
@@ -43,7 +42,7 @@ def test_a_throughput_below_the_peak_has_a_hollow_marker() -> None:
 
 
 def test_a_report_of_prices_has_no_other_figure() -> None:
-    assert [*figures.of_report(aggregate_repeats(PRICES), math.inf)] == [designs]
+    assert [*figures.of_report(aggregate_repeats(PRICES), NO_SUITE)] == [designs]
 
 
 @pytest.mark.sampled(every=5)

@@ -11,13 +11,20 @@ from dashboards.figures.drawing import crossings
 from dashboards.figures.drawing.view import View
 from dashboards.figures.latency import latency_by_throughput
 from experiments.analysis.sweep import Sweep
-from experiments.schema import suite_order
+from experiments.analysis.sweep_context import NO_SUITE
 from tests.support.results.result_set import legend_of, with_data
-from tests.support.sweeps import analysed, below_peak, missed_peaks, speedup_by_hosts, sweep_of
+from tests.support.sweeps import (
+    analysed,
+    below_peak,
+    context_of,
+    missed_peaks,
+    speedup_by_hosts,
+    sweep_of,
+)
 
 
 def throughput(sweep: Sweep) -> go.Figure:
-    return headline.throughput(None, sweep.points)
+    return headline.throughput(None, sweep.points, context=sweep.context)
 
 
 def along_windows(*spaxos_rps: float) -> go.Figure:
@@ -59,7 +66,7 @@ def test_only_a_bound_has_a_hollow_marker() -> None:
     runs = missed_peaks(
         sweep_of(speedup_by_hosts, replicas=[3, 5]), "protocol == 'spaxos' and replicas == 5"
     )
-    traces = with_data(throughput(Sweep(runs)))
+    traces = with_data(throughput(Sweep(runs, NO_SUITE)))
     hollow = [["open" in each for each in trace.marker.symbol] for trace in traces]
     assert hollow == [[False, False], [False, True]]
 
@@ -125,13 +132,13 @@ def test_a_low_load_in_its_own_panel_is_not_marked_as_a_bound() -> None:
         return {"throughput_rps": float(clients)}
 
     runs = below_peak(sweep_of(results, replicas=[3, 5, 7], clients=[20, 900]), "clients == 20")
-    assert "lower bound" not in legend_of(throughput(Sweep(runs)))
+    assert "lower bound" not in legend_of(throughput(Sweep(runs, NO_SUITE)))
 
 
 def test_each_bar_has_its_own_name_if_only_one_protocol_has_two_variants() -> None:
     runs = sweep_of(lambda **_: {}, case=["jpaxos", "fast leader", "spaxos"])
     runs = runs[(runs["protocol"] == "spaxos") == (runs["case"] == "spaxos")]
-    bars = [trace for trace in with_data(throughput(Sweep(runs))) if trace.type == "bar"]
+    bars = [trace for trace in with_data(throughput(Sweep(runs, NO_SUITE))) if trace.type == "bar"]
     assert len({bar.x[0] for bar in bars}) == 3
     assert {bar.offsetgroup for bar in bars} == {None}
 
@@ -139,8 +146,8 @@ def test_each_bar_has_its_own_name_if_only_one_protocol_has_two_variants() -> No
 def test_the_suite_s_percentile_is_drawn_with_the_interval_of_its_run() -> None:
     interval = {"p999_interval_low_ms": 30.0, "p999_interval_high_ms": 90.0}
     runs = sweep_of(window=[1, 2]).assign(latency_ms_p999=40.0, run_length="as_needed", **interval)
-    suite_order.remember(runs, {"measure": "latency_ms_p999"})
-    figure = headline.latency(Sweep(runs).points, View(log_y=False))
+    context = context_of(measure="latency_ms_p999")
+    figure = headline.latency(Sweep(runs, context).points, View(log_y=False), context=context)
     tail = next(figure.select_traces({"name": "JPaxos, p99.9"}))
     assert (tail.y, tail.error_y.arrayminus, tail.error_y.array) == ((40, 40), (10, 10), (50, 50))
     assert figure.layout.yaxis.range[1] > 90

@@ -6,6 +6,7 @@ from dashboards.export import captions
 from dashboards.figures import headline
 from dashboards.figures.drawing.view import View
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE
 from tests.support.results.result_set import with_data
 from tests.support.results.sweep_pairs import pair_of
 from tests.support.sweeps import (
@@ -18,7 +19,7 @@ from tests.support.sweeps import (
 
 
 def auto(**axes) -> pd.DataFrame:
-    return Sweep(at_equal_load(sweep_of(speedup_by_hosts, **axes), with_price)).points
+    return Sweep(at_equal_load(sweep_of(speedup_by_hosts, **axes), with_price), NO_SUITE).points
 
 
 def drawn(figure, name: str) -> tuple[list, list]:
@@ -53,26 +54,26 @@ def by_clients(clients: int, **_):
 def test_a_peak_search_over_hosts_has_the_hosts_on_the_x_axis() -> None:
     runs = sweep_of(by_clients, replicas=[3, 5], clients=[5, 20, 80]).assign(tuned="clients")
     runs["peak_role"] = runs["clients"].map({5: "below", 20: "below", 80: "at"})
-    points = Sweep(without_noise(runs)).points
+    points = Sweep(without_noise(runs), NO_SUITE).points
     assert drawn(headline.throughput(None, points), "JPaxos") == ([3, 5], [800, 800])
     assert drawn(headline.latency(points), "JPaxos") == ([3, 5], [6, 6])
 
 
 def test_client_counts_have_latency_against_throughput_unless_the_view_names_them() -> None:
-    points = Sweep(without_noise(sweep_of(by_clients, clients=[5, 20]))).points
+    points = Sweep(without_noise(sweep_of(by_clients, clients=[5, 20])), NO_SUITE).points
     assert drawn(headline.throughput(None, points), "JPaxos") == ([5, 20], [50, 200])
     assert drawn(headline.latency(points), "JPaxos") == ([50, 200], [6, 21])
     assert drawn(headline.latency(points, View(x="clients")), "JPaxos") == ([5, 20], [6, 21])
 
 
 def test_the_latency_of_one_client_count_is_labelled_with_it() -> None:
-    assert "100 clients" in headline.latency(Sweep(sweep_of()).points).layout.title.text
+    assert "100 clients" in headline.latency(Sweep(sweep_of(), NO_SUITE).points).layout.title.text
 
 
 def test_a_caption_names_the_load_and_both_axes_once() -> None:
     runs = at_equal_load(sweep_of(speedup_by_hosts, replicas=[3, 5]), with_price)
-    figure = headline.latency(Sweep(runs).points)
-    caption = captions.of_figure(headline.latency, figure, runs, has_own_axes=True)
+    figure = headline.latency(Sweep(runs, NO_SUITE).points)
+    caption = captions.of_figure(headline.latency, figure, runs, NO_SUITE, has_own_axes=True)
     assert caption.startswith("Latency at 100 requests/s vs. hosts. Solid")
 
 
@@ -82,7 +83,7 @@ def test_a_cost_is_drawn_at_the_reference_rate_and_names_it() -> None:
     figure = headline.request_cost(points)
     assert drawn(figure, "S-Paxos") == ([3, 5], [101, 101])
     runs = at_equal_load(sweep_of(replicas=[3, 5]), with_price)
-    caption = captions.of_figure(headline.request_cost, figure, runs, has_own_axes=True)
+    caption = captions.of_figure(headline.request_cost, figure, runs, NO_SUITE, has_own_axes=True)
     assert "traffic at 100 requests/s" in figure.layout.title.text
     assert "traffic at 100 requests/s" in caption
 
@@ -91,7 +92,8 @@ def test_two_reference_rates_are_in_the_title_and_are_no_setting() -> None:
     peaks = sweep_of(speedup_by_hosts, replicas=[3, 5])
     before = at_equal_load(peaks, lambda **_: {20: 10.0})
     after = at_equal_load(peaks.assign(jitter_ms=2.0), lambda **_: {50: 12.0})
-    figure = headline.latency(pair_of(before, after).sweep.points)
+    both = pair_of(before, after).sweep
+    figure = headline.latency(both.points, context=both.context)
     assert "50 requests/s (baseline: 20 requests/s)" in figure.layout.title.text
     names = [each.name for each in with_data(figure)]
     (note,) = figure.layout.meta["notes"]

@@ -5,6 +5,7 @@ import pytest
 from dashboards.figures.compared_pair import largest_speedup
 from dashboards.figures.host_load import compared_runs, host_load, host_usage
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE
 from tests.support.results.result_set import counters_of, runs_of
 
 LINKS = {"egress_mbit_s": 100.0, "ingress_mbit_s": 100.0}
@@ -44,7 +45,7 @@ def test_followers_show_their_own_busiest_resource() -> None:
 @pytest.mark.system
 def test_at_the_highest_throughput_the_leader_has_a_bar_and_the_others_share_one() -> None:
     runs = runs_of(clients=(10, 1000), replicas=(7,))
-    compared = compared_runs(runs, largest_speedup(Sweep(runs).table()))
+    compared = compared_runs(runs, largest_speedup(Sweep(runs, NO_SUITE).table()))
     assert (set(compared["clients"]), len(compared)) == ({1000}, 6)
     (bars,) = host_usage(host_load(compared, counters_of(compared))).data
     assert ["leader" in name for name in bars.y] == [True, False] * 2

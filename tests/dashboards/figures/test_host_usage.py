@@ -137,8 +137,8 @@ def test_the_figure_does_not_grow_with_the_hosts() -> None:
 
 
 def test_a_baseline_shares_the_panel_of_its_sweep() -> None:
-    runs = pair_of(sweep(), sweep(modelled_cores=[8])).sweep.runs
-    figure = usage_of_hosts(runs, counters_of(runs))
+    both = pair_of(sweep(), sweep(modelled_cores=[8])).sweep
+    figure = usage_of_hosts(both.runs, counters_of(both.runs), context=both.context)
     assert figure.layout.meta["shape"][0] == 1
     assert ["baseline" in name for name in figure.layout.yaxis.categoryarray] == [True, False] * 2
     assert "8 cores" in " ".join(figure.layout.meta["notes"])

@@ -20,6 +20,7 @@ from dashboards.figures.latency import (
 from dashboards.figures.style import theme
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.regions import latency_by_region as latency_of_regions
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.metrics.latency_tables import percentiles
 from experiments.metrics.measurement_window import in_window
 from experiments.metrics.window_latency import PERCENTILES
@@ -338,7 +339,7 @@ def test_regions_name_a_setting_as_other_figures_do(shared, first, second) -> No
     runs = pd.concat([runs[is_first].assign(**first), runs[~is_first].assign(**second)])
     regions = latency_of_regions(runs, tables["timeline"], tables["latency"])
     titles = [panel["title"] for panel in latency_by_region(regions).layout.meta["panels"]]
-    usual = place_settings(aggregate_repeats(runs), x="", directions=["rows"])
+    usual = place_settings(aggregate_repeats(runs), NO_SUITE, x="", directions=["rows"])
     assert len(titles) == 2
     assert titles == [", ".join(panel.labels) for panel in usual.panels]
     assert latency_map(regions).data

@@ -6,6 +6,7 @@ import pytest
 
 from dashboards.figures.latency_under_load import percentile_of_runs
 from dashboards.figures.selection import figures
+from experiments.analysis.sweep import Sweep
 from experiments.errors import InputError
 from experiments.storage import store
 
@@ -22,7 +23,7 @@ def test_percentiles_from_histograms_equal_those_that_runs_store(root: Path) -> 
 def test_released_results_have_a_p90_between_their_p50_and_p99(release: str) -> None:
     folder = Path(__file__).parents[2] / "released" / f"results-{release}"
     p50, p90, p99 = (
-        figures.figure(folder, "latency_under_load", percentile=each).data[0].y[0]
+        figures.figure_of(Sweep.read(folder), "latency_under_load", percentile=each).data[0].y[0]
         for each in ("p50", "p90", "p99")
     )
     assert p50 <= p90 <= p99
@@ -30,4 +31,4 @@ def test_released_results_have_a_p90_between_their_p50_and_p99(release: str) -> 
 
 def test_an_unknown_percentile_is_refused_with_the_valid_choices(root: Path) -> None:
     with pytest.raises(InputError, match="p50, p90"):
-        figures.figure(root / "before", "latency_under_load", percentile="p42")
+        figures.figure_of(Sweep.read(root / "before"), "latency_under_load", percentile="p42")

@@ -1,7 +1,5 @@
 """The figure of leader offloading."""
 
-import math
-
 import pandas as pd
 import pytest
 
@@ -10,6 +8,7 @@ from dashboards.app.pages.runs_state import RunsState
 from dashboards.figures.offloading import SPEEDUP, has_offloading, relief, speedups
 from dashboards.figures.selection.questions import of_report
 from experiments.analysis.estimates.points import aggregate_repeats
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.schema.peak_roles import AT
 from tests.support.results.designs import offloaded_runs
 from tests.support.results.result_set import at_peak
@@ -56,7 +55,7 @@ def test_the_figure_needs_a_baseline_and_a_low_load(points: pd.DataFrame) -> Non
 @pytest.mark.long
 def test_without_a_peak_search_the_figure_is_shown_only_on_request(points: pd.DataFrame) -> None:
     points = points.assign(folder="results")
-    assert relief not in of_report(points, math.inf)
+    assert relief not in of_report(points, NO_SUITE)
     assert select_figure(RunsState(), points) != "relief"
     assert select_figure(RunsState(figure="relief"), points) == "relief"
     runs = offloaded_runs()
@@ -65,5 +64,5 @@ def test_without_a_peak_search_the_figure_is_shown_only_on_request(points: pd.Da
     found = at_peak(runs[is_busy]).assign(tuned="clients window", peak_role=AT)
     runs = pd.concat([idle, found], ignore_index=True)
     peaks = aggregate_repeats(runs).assign(folder="results")
-    assert relief in of_report(peaks, math.inf)
+    assert relief in of_report(peaks, NO_SUITE)
     assert select_figure(RunsState(), peaks) == "relief"

@@ -19,6 +19,7 @@ from dashboards.figures.drawing.boxes import flow
 from dashboards.figures.placement import draw_placement, placement, shown_run
 from dashboards.figures.selection import figures
 from dashboards.report import suite_report
+from experiments.analysis.sweep import Sweep
 from experiments.errors import InputError
 from experiments.storage import Placement, read_runs
 from experiments.storage.store import ResultsWriter
@@ -147,4 +148,4 @@ def test_a_stored_placement_is_shown_everywhere_and_names_its_run(tmp_path: Path
 def test_a_simulation_has_no_placement(root: Path) -> None:
     assert not any(shown_on_pages(root, "before"))
     with pytest.raises(InputError, match="placement"):
-        figures.figure(root / "before", "placement")
+        figures.figure_of(Sweep.read(root / "before"), "placement")

@@ -1,6 +1,5 @@
 """The figures of a result folder are found by their names."""
 
-import math
 from collections.abc import Callable
 from pathlib import Path
 
@@ -11,6 +10,8 @@ import paxoscope
 from dashboards.figures.drawing.grid import PLACEHOLDER
 from dashboards.figures.selection import figures
 from experiments.analysis.estimates.points import aggregate_repeats
+from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.errors import InputError
 from tests.support.results.folders import write_results
 from tests.support.results.result_set import (
@@ -57,7 +58,7 @@ def test_a_fault_in_some_runs_does_not_hide_the_sweep_of_the_others() -> None:
     points = aggregate_repeats(
         pd.concat([runs, runs.assign(faults="0.5 kill host 0")]).reset_index()
     )
-    names = {plot.__name__ for plot in figures.of_report(points, math.inf)}
+    names = {plot.__name__ for plot in figures.of_report(points, NO_SUITE)}
     assert {"runs_with_faults", "throughput_by_clients"} <= names
 
 
@@ -78,35 +79,37 @@ def test_every_listed_figure_can_be_drawn(
     runs, tables = results()
     write_results(tmp_path, runs, **tables)
     for name in paxoscope.load(tmp_path).figures:
-        assert any(each.meta != PLACEHOLDER for each in figures.figure(tmp_path, name).data), name
+        assert any(
+            each.meta != PLACEHOLDER for each in figures.figure_of(Sweep.read(tmp_path), name).data
+        ), name
 
 
 @pytest.mark.long
 def test_a_figure_that_does_not_apply_is_refused_with_the_valid_choices(tmp_path: Path) -> None:
     write_results(tmp_path, runs_of(replicas=(3,), clients=(1, 100)))
     with pytest.raises(ValueError, match="did you mean throughput_by_clients") as refused:
-        figures.figure(tmp_path, "troughput_by_clients")
+        figures.figure_of(Sweep.read(tmp_path), "troughput_by_clients")
     choice = "must be one of throughput, latency, host_usage, throughput_by_clients,"
     assert f"{tmp_path}: figure 'troughput_by_clients': {choice}" in str(refused.value)
     with pytest.raises(ValueError, match="figure 'latency_by_region': must be one of"):
-        figures.figure(tmp_path, "latency_by_region")
+        figures.figure_of(Sweep.read(tmp_path), "latency_by_region")
 
 
 def test_without_valid_runs_there_is_no_figure(tmp_path: Path) -> None:
     write_results(tmp_path, failed(runs_of(("jpaxos",), (3,), (1,), 1), 0, outcome="broken"))
     assert paxoscope.load(tmp_path).figures == []
     with pytest.raises(ValueError, match="no run is valid, so there is nothing to draw"):
-        figures.figure(tmp_path, "throughput_by_clients")
+        figures.figure_of(Sweep.read(tmp_path), "throughput_by_clients")
 
 
 @pytest.mark.system
 @pytest.mark.sampled(every=3)
 @pytest.mark.parametrize("name", ["throughput", "host_usage", "latency_by_throughput"])
 def test_a_figure_prints_the_value_that_a_filter_leaves(root: Path, name: str) -> None:
-    drawn = figures.figure(root / "before", name, where={"clients": 10})
+    drawn = figures.figure_of(Sweep.read(root / "before"), name, where={"clients": 10})
     assert "10 clients" in str(drawn.layout.annotations) + str(drawn.layout.xaxis)
 
 
 def test_a_figure_with_fixed_panels_refuses_others(root: Path) -> None:
     with pytest.raises(InputError, match="where"):
-        figures.figure(root / "before", "run_over_time", rows="clients")
+        figures.figure_of(Sweep.read(root / "before"), "run_over_time", rows="clients")

@@ -30,6 +30,7 @@ from dashboards.figures.time_series.faults import runs_with_faults
 from dashboards.figures.tuning import best_settings, readers, reads_and_writes
 from dashboards.summary import findings_of
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import SweepContext
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.storage import store
 from experiments.storage.store import ResultsWriter
@@ -60,7 +61,7 @@ def simulated(folder: Path, axes: dict[str, list[Any]] | None = None, **base: ob
 
 def lines(plot: theme.FigureType[...], folder: Path) -> list[Any]:
     """Return the traces of a figure of the report that have data."""
-    figure: go.Figure = entry_of(plot).draw(folder, store.read_runs(folder))
+    figure: go.Figure = entry_of(plot).draw_all(Sweep.read(folder))
     return [trace for trace in figure.data if trace.x is not None and trace.x[0] is not None]
 
 
@@ -104,7 +105,7 @@ def test_the_table_compares_the_message_delays_of_protocols(tmp_path: Path) -> N
     """S-Paxos needs six: a majority stores a batch before it is proposed."""
     folder = simulated(tmp_path, {"protocol": ["jpaxos", "spaxos"]})
     runs = store.read_runs(folder)
-    found = findings_of(Sweep(runs, folder))
+    found = findings_of(Sweep(runs, SweepContext.read(folder), folder))
     assert [point["latency_ms_mean"] for point in found.points] == near(JPAXOS_MS, 6 * DELAY_MS)
     assert found.comparison is not None
     rates = {trace.name: trace.y[0] for trace in with_data(headline.throughput(found.comparison))}
@@ -139,7 +140,7 @@ def test_the_headline_shows_the_utilization_of_each_host(tmp_path: Path) -> None
     limits = {"egress_mbit_s": 1_000.0, "request_bytes": 10_000, "clients": 5}
     folder = simulated(tmp_path, {"protocol": ["jpaxos", "spaxos"]}, **limits)
     runs = store.read_runs(folder)
-    found = findings_of(Sweep(runs, folder))
+    found = findings_of(Sweep(runs, SweepContext.read(folder), folder))
     assert found.comparison is not None
     load = host_load(compared_runs(runs, found.comparison), store.counters(folder))
     shares = load.hosts.set_index(["protocol", "leads"])["used"]
@@ -171,7 +172,7 @@ def test_clients_far_from_the_leader_wait_for_the_round_trip(tmp_path: Path) -> 
     median, tail = lines(latency_by_region, folder)
     assert [*median.x] == ["Paris", "Tokyo"]
     assert [*median.y] == [*tail.y] == near(JPAXOS_MS, JPAXOS_MS + 220)
-    labels = figures.figure(folder, latency_map.__name__).layout.annotations
+    labels = figures.figure_of(Sweep.read(folder), latency_map.__name__).layout.annotations
     assert {each.text.rpartition(">")[2] for each in labels} == {"7.99 ms", "227 ms"}
 
 

@@ -3,6 +3,7 @@ import pytest
 
 from actors.notation.formatting import MISSING_VALUE
 from dashboards.report.run_table import constant_settings, environment, run_table
+from experiments.analysis.sweep_context import NO_SUITE, Baseline
 from experiments.analysis.warnings.result_checks import check_results
 from tests.support.results.result_set import failed, results_with_faults, runs_of
 from tests.support.sweeps import sweep_of
@@ -10,7 +11,7 @@ from tests.support.sweeps import sweep_of
 
 def rows_of(runs: pd.DataFrame) -> list[dict[str, str]]:
     """Return the texts of each row of the table, by column."""
-    table = run_table(runs, check_results(runs))
+    table = run_table(runs, check_results(runs, NO_SUITE), NO_SUITE)
     return [dict(zip(table.heads, row, strict=True)) for row in table.rows]
 
 
@@ -63,17 +64,17 @@ def test_only_valid_repeats_count() -> None:
 
 
 def test_an_empty_setting_is_listed_as_missing() -> None:
-    assert dict(constant_settings(runs_of()))["faults"] == MISSING_VALUE
+    assert dict(constant_settings(runs_of(), Baseline()))["faults"] == MISSING_VALUE
 
 
 def test_only_settings_that_all_runs_share_are_listed() -> None:
-    listed = dict(constant_settings(runs_of()))
+    listed = dict(constant_settings(runs_of(), Baseline()))
     assert {"replicas", "window", "request_bytes", "warmup_s"} <= listed.keys()
     assert not {"protocol", "clients", "seed", "run_id"} & listed.keys()
 
 
 def test_settings_are_written_without_needless_digits() -> None:
-    listed = dict(constant_settings(runs_of()))
+    listed = dict(constant_settings(runs_of(), Baseline()))
     assert listed["batch_bytes_max"] == "65,507"
     assert listed["warmup_s"] == "2"
     assert listed["kv_get_fraction"] == "0.5"

@@ -5,9 +5,12 @@ import math
 import pandas as pd
 import pytest
 
+from experiments.analysis import regressions
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.estimates.ratio import times_of
-from experiments.analysis.regressions import VERDICTS, changes, compare
+from experiments.analysis.regressions import THRESHOLD, VERDICTS
+from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.schema.rows import points_in
 from tests.support.results.result_set import failed, runs_of
 
@@ -16,6 +19,14 @@ def one_point(throughputs: list[float], **columns: object) -> pd.DataFrame:
     """Return the runs of one point with these throughputs, a repeat each."""
     runs = runs_of(("jpaxos",), clients=(100,), repeats=len(throughputs))
     return runs.assign(throughput_rps=throughputs, **columns)
+
+
+def compare(a: pd.DataFrame, b: pd.DataFrame, threshold: float = THRESHOLD) -> pd.DataFrame:
+    return regressions.compare(Sweep(a, NO_SUITE), Sweep(b, NO_SUITE), threshold)
+
+
+def changes(a: pd.DataFrame, b: pd.DataFrame) -> pd.DataFrame:
+    return regressions.changes(Sweep(a, NO_SUITE), Sweep(b, NO_SUITE))
 
 
 def point_of(a: pd.DataFrame, b: pd.DataFrame, threshold: float = 0.05) -> dict[str, object]:

@@ -3,6 +3,7 @@
 import pandas as pd
 
 from experiments.analysis import OperatingPoint, StoredTable, Sweep
+from experiments.analysis.sweep_context import NO_SUITE
 from tests.support.sweeps import at_equal_load, sweep_of, with_price
 
 
@@ -26,7 +27,7 @@ def test_a_run_that_a_figure_shows_twice_has_its_rows_once() -> None:
 
 
 def test_views_share_what_is_derived_once_but_keep_their_own_operating_points() -> None:
-    sweep, calls = Sweep(at_equal_load(sweep_of(), with_price)), []
+    sweep, calls = Sweep(at_equal_load(sweep_of(), with_price), NO_SUITE), []
     chosen = OperatingPoint(rate_rps=100), OperatingPoint(rate_rps=250), OperatingPoint()
     first = sweep.at(chosen[0])
     views = first, first.at(chosen[1]), first.at(chosen[2])
@@ -35,4 +36,4 @@ def test_views_share_what_is_derived_once_but_keep_their_own_operating_points() 
         each.once(derive)
     assert len(calls) == 1
     assert tuple(view.table().operating_point for view in views) == chosen
-    assert OperatingPoint.chosen_for(sweep.points) is None
+    assert sweep.context.chosen_point is None

@@ -9,13 +9,13 @@ import pytest
 
 from experiments.analysis.regions import latency_by_region
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE, SweepContext
 from experiments.errors import InputError
 from experiments.schema.measures import P99
-from experiments.storage import read_runs
 from experiments.suite import Suite
 from tests.support.results.folders import write_results
 from tests.support.results.result_set import results_in_regions
-from tests.support.sweeps import sweep_of
+from tests.support.sweeps import context_of, sweep_of
 
 BOTH = ["jpaxos", "spaxos"]
 
@@ -24,7 +24,7 @@ def after(folder: Path, runs: pd.DataFrame, **axes: Any) -> Sweep:
     """Return the sweep of `runs`, in a folder whose last suite has these axes."""
     base = {"clients": 100, "warmup_s": 2.0, "duration_s": 1.0}
     write_results(folder, runs, Suite(name="synthetic", base=base, axes=axes))
-    return Sweep(read_runs(folder), folder)
+    return Sweep.read(folder)
 
 
 @pytest.mark.parametrize(
@@ -55,7 +55,7 @@ def test_after_tuning_each_protocol_has_its_best_trial_within_the_bound(tmp_path
 
     runs = sweep_of(results, window=range(1, 13))
     (tmp_path / "suite.toml").write_text("p99_ms_max = 10")
-    rows = Sweep(runs, tmp_path).table().rows
+    rows = Sweep(runs, SweepContext.read(tmp_path), tmp_path).table().rows
     assert [(row.protocol, row.highest["window"]) for row in rows] == [
         ("jpaxos", 5),
         ("spaxos", 10),
@@ -63,14 +63,14 @@ def test_after_tuning_each_protocol_has_its_best_trial_within_the_bound(tmp_path
     assert rows[1].baseline is rows[0]
     (tmp_path / "suite.toml").write_text("p99_ms_max = 0.5")
     with pytest.raises(InputError, match=r"0\.5 ms"):
-        Sweep(runs, tmp_path).table()
+        Sweep(runs, SweepContext.read(tmp_path), tmp_path).table()
 
 
 @pytest.mark.system
 def test_each_region_has_its_own_latencies_and_its_own_winner(tmp_path: Path) -> None:
     runs, tables = results_in_regions()
     write_results(tmp_path, runs, **tables)
-    table = Sweep(runs, tmp_path).table()
+    table = Sweep(runs, SweepContext.read(tmp_path), tmp_path).table()
     ratios = {row.settings["region"]: table.against_protocol(row) for row in table.rows}
     assert [(name, each.verdict.name) for name, each in ratios.items()] == [
         ("paris", "WORSE"),
@@ -92,7 +92,7 @@ def test_a_single_point_is_not_compared_with_runs_that_were_measured_differently
 
 def test_a_point_without_latencies_by_region_does_not_get_those_of_another() -> None:
     runs, tables = results_in_regions()
-    sweep = Sweep(runs.assign(replicas=3 + 2 * (runs["repeat"] % 2)))
+    sweep = Sweep(runs.assign(replicas=3 + 2 * (runs["repeat"] % 2)), NO_SUITE)
     sweep.regions = latency_by_region(sweep.runs.query("protocol == 'jpaxos'"), **tables)
     assert sweep.points_by_region["protocol"].tolist() == ["jpaxos"] * 4
 
@@ -100,8 +100,7 @@ def test_a_point_without_latencies_by_region_does_not_get_those_of_another() -> 
 @pytest.mark.parametrize(("tuned", "peak_role"), [("", ""), ("clients", "trial")])
 def test_the_best_trials_of_a_tuning_have_their_latencies_by_region(tuned, peak_role) -> None:
     runs, tables = results_in_regions()
-    sweep = Sweep(runs.assign(tuned=tuned, peak_role=peak_role))
-    sweep.p99_ms_max = 1e6
+    sweep = Sweep(runs.assign(tuned=tuned, peak_role=peak_role), context_of(p99_ms_max=1e6))
     sweep.regions = latency_by_region(sweep.runs, **tables)
     columns = ["protocol", "region", P99]
     split = sweep.points_by_region.sort_values(columns)
@@ -119,8 +118,7 @@ def test_each_point_has_only_its_own_latencies_by_region(key, values, p99_ms_max
     runs["throughput_rps"] *= 1 + is_second
     is_slower = tables["latency"]["run_id"].isin(runs["run_id"][is_second])
     tables["latency"]["bucket"] += 20 * is_slower
-    sweep = Sweep(runs)
-    sweep.p99_ms_max = p99_ms_max
+    sweep = Sweep(runs, context_of(p99_ms_max=p99_ms_max))
     sweep.regions = expected = latency_by_region(sweep.runs, **tables)
     if key == "window" and p99_ms_max < math.inf:
         expected = expected.query("window == 10")
@@ -134,6 +132,5 @@ def test_a_tie_of_trials_goes_to_the_lower_latency_and_then_to_the_lower_setting
     def results(window: int, **_: Any) -> dict[str, Any]:
         return {"throughput_rps": 100.0, "latency_ms_p99": 6.0 if window == 1 else 5.0}
 
-    sweep = Sweep(sweep_of(results, window=windows))
-    sweep.p99_ms_max = 10
+    sweep = Sweep(sweep_of(results, window=windows), context_of(p99_ms_max=10))
     assert sweep.points["window"].tolist() == [2, 2]

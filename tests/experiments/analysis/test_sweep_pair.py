@@ -7,12 +7,13 @@ import pytest
 from experiments.analysis import regressions
 from experiments.analysis.comparison_table.frame import as_frame
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.analysis.sweep_pair import SweepPair
 from experiments.errors import InputError
 from experiments.suite.run_config import IMPLIED
 from experiments.text.differences import pair_text
 from tests.support.results.sweep_pairs import halved, pair_of, sweep
-from tests.support.sweeps import speedup_by_hosts, sweep_of
+from tests.support.sweeps import context_of, speedup_by_hosts, sweep_of
 
 
 @pytest.mark.system
@@ -28,7 +29,12 @@ def test_the_table_has_the_ratios_that_compare_reports(change: dict[str, Any]) -
     table = as_frame(pair.sweep.table())
     assert table.loc[table["folder"] == "new", "vs_first"].tolist() == [0.5] * 4
     assert table.loc[table["folder"] == "old", "vs_first"].isna().all()
-    assert regressions.compare(old, new)["throughput_rps_change"].tolist() == [-0.5] * 4
+    assert (
+        regressions.compare(Sweep(old, NO_SUITE), Sweep(new, NO_SUITE))[
+            "throughput_rps_change"
+        ].tolist()
+        == [-0.5] * 4
+    )
     assert pair.sweep.runs["run_id"].is_unique
     assert [each.is_setting for each in pair_text(pair).differences] == [
         key != "commit" for key in change
@@ -94,16 +100,17 @@ def test_rows_with_different_loads_are_compared_only_at_their_common_loads() -> 
 
 
 def test_one_sweeps_latency_bound_is_not_applied_to_the_other() -> None:
-    pair = pair_of(sweep(), sweep())
-    pair.current.sweep.p99_ms_max = 5.0
+    pair = SweepPair.of(Sweep(sweep(), NO_SUITE), Sweep(sweep(), context_of(p99_ms_max=5.0)))
     assert not pair.is_comparable
 
 
 def test_further_points_of_a_baseline_do_not_change_its_reruns_table() -> None:
-    rerun = Sweep(sweep_of(speedup_by_hosts, replicas=[5], request_bytes=[200]))
+    rerun = Sweep(sweep_of(speedup_by_hosts, replicas=[5], request_bytes=[200]), NO_SUITE)
     before, after = (
         as_frame(
-            SweepPair.of(Sweep(sweep_of(speedup_by_hosts, replicas=hosts)), rerun).sweep.table()
+            SweepPair.of(
+                Sweep(sweep_of(speedup_by_hosts, replicas=hosts), NO_SUITE), rerun
+            ).sweep.table()
         )
         for hosts in ([5], [5, 7])
     )

@@ -7,6 +7,7 @@ import pytest
 
 from experiments.analysis.estimates.ratio import TIE
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.text.headline import headline_of
 from tests.support.results.table_texts import printed
 from tests.support.sweeps import at_equal_load, speedup_by_hosts, sweep_of, without_noise
@@ -18,7 +19,7 @@ def test_the_table_has_the_numbers_and_the_ratios_and_the_answer_comes_last() ->
     runs = sweep_of(speedup_by_hosts, replicas=[3, 5])
     lines = printed(runs, 120).splitlines()
     assert {"150", "0.50\N{MULTIPLICATION SIGN}"} < {*next(x for x in lines if "150" in x).split()}
-    sweep = Sweep(without_noise(runs))
+    sweep = Sweep(without_noise(runs), NO_SUITE)
     assert lines[-1] == headline_of(sweep, sweep.table()).answer
 
 

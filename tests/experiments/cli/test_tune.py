@@ -99,7 +99,7 @@ def test_the_terminal_and_the_results_name_the_same_of_equally_good_trials(
     settings = "protocol=jpaxos", "clients=10", f"window={windows}"
     result = tuning.run("--p99-ms=1000", *(f"--set={each}" for each in settings))
     assert "window = 2" in result.output.partition("Highest throughput")[2]
-    assert Sweep(store.read_runs(tuning.out), tuning.out).points["window"].tolist() == [2]
+    assert Sweep.read(tuning.out).points["window"].tolist() == [2]
 
 
 @pytest.mark.usefixtures("no_report")
@@ -110,7 +110,7 @@ def test_a_trial_of_an_earlier_tuning_in_the_folder_is_not_the_best(
     options = "--p99-ms=10", f"--trials={trials}", "--set=protocol=jpaxos", "--set=window=[4, 5]"
     for clients in (80, 10):
         assert tuning.run(*options, f"--set=clients={clients}").exit_code == 0
-    sweep = Sweep(store.read_runs(tuning.out), tuning.out)
+    sweep = Sweep.read(tuning.out)
     assert sweep.points["clients"].tolist() == [10]
     assert (len(sweep.runs), len(sweep.all_runs)) == (trials, 2 * trials)
 
@@ -123,7 +123,7 @@ def test_protocols_that_were_tuned_in_turn_are_compared_without_new_runs(tuning:
     tuning.backends.clear()
     assert tuning.run(*options, "--set=protocol=[jpaxos,spaxos]").exit_code == 0
     assert not any(backend.ran for backend in tuning.backends)
-    sweep = Sweep(store.read_runs(tuning.out), tuning.out)
+    sweep = Sweep.read(tuning.out)
     assert sorted(sweep.points["protocol"]) == ["jpaxos", "spaxos"]
     assert len(sweep.runs) == len(sweep.all_runs) == 4
 

@@ -7,6 +7,7 @@ import pandas as pd
 import pytest
 
 from dashboards.figures.time_series.run import run_over_time
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.analysis.warnings.result_checks import check_results
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.text.methods.paragraph import methods_paragraph
@@ -41,7 +42,7 @@ def restarted(**settings: Any) -> dict[str, Any]:
 
 
 def notes(run: dict[str, Any]) -> list[str]:
-    found = check_results(pd.DataFrame([run]))
+    found = check_results(pd.DataFrame([run]), NO_SUITE)
     return [*found.loc[found["rule"] == "uneven-leaders", "words"]]
 
 
@@ -71,7 +72,7 @@ def test_uneven_leaders_cost_nothing_below_the_peak() -> None:
 def test_the_methods_say_whether_leaders_return() -> None:
     run = restarted(group_leaders="sticky")
     texts = [
-        methods_paragraph(pd.DataFrame([run | {"group_leaders": each}]), PLAIN)
+        methods_paragraph(pd.DataFrame([run | {"group_leaders": each}]), NO_SUITE, PLAIN)
         for each in ("sticky", "balanced")
     ]
     assert ["returned" in text for text in texts] == [False, True]

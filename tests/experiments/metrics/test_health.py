@@ -10,6 +10,7 @@ import pytest
 from dashboards.summary import findings_of
 from experiments.analysis.estimates.estimate import Estimate
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.analysis.warnings.result_checks import check_results
 from experiments.metrics import health
 from experiments.metrics.run_result import RunResult
@@ -36,7 +37,7 @@ def _row(config: RunConfig, result: RunResult | None = None) -> dict[str, Any]:
 
 def _sentence(*rows: dict[str, Any]) -> str:
     runs = pd.DataFrame(rows)
-    return repr(findings_of(Sweep(runs)))
+    return repr(findings_of(Sweep(runs, NO_SUITE)))
 
 
 def _real(writes: np.ndarray, errors: np.ndarray, received: tuple[int, ...] = ()) -> RunResult:
@@ -131,7 +132,7 @@ def test_hosts_that_are_too_far_apart_for_their_timeout_are_called_down() -> Non
     far = {"network_delay_ms": 1100, "warmup_s": 5, "duration_s": 40}
     row = _row(point(protocol="raft", clients=2, faults="5 kill host leader", **far))
     assert all(each in _sentence(row) for each in ("down", "nobody led", "round trip", "2,200"))
-    assert {"outage", "skipped-fault"} <= {*check_results(pd.DataFrame([row]))["rule"]}
+    assert {"outage", "skipped-fault"} <= {*check_results(pd.DataFrame([row]), NO_SUITE)["rule"]}
 
 
 @pytest.mark.system

@@ -7,6 +7,7 @@ import pandas as pd
 import pytest
 
 from actors.protocols.registry import replicated_protocols
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.analysis.warnings.result_checks import check_results
 from experiments.suite.run_config import BIN_S
 from tests.benchmarks import catch_up
@@ -44,7 +45,7 @@ def run_with(faults: str, **settings: Any) -> dict[str, Any]:
 
 
 def warnings(run: dict[str, Any], rule: str = "replica-behind") -> list[str]:
-    found = check_results(pd.DataFrame([run]))
+    found = check_results(pd.DataFrame([run]), NO_SUITE)
     return list(found.loc[found["rule"] == rule, "words"])
 
 

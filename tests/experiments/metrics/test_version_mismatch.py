@@ -10,6 +10,7 @@ from actors.cluster.demand import Place
 from actors.protocols.types import NodeId
 from actors.runtime import package_versions
 from actors.runtime.package_versions import MEASURED_PACKAGES, measured_versions
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.analysis.warnings.result_checks import check_results
 from experiments.metrics.run_result import RunResult
 from experiments.schema.tables import TABLES, VERSION_COLUMNS
@@ -50,7 +51,7 @@ def test_the_warning_names_the_package_and_each_version_with_its_nodes() -> None
     assert all(fact in odd for fact in ("xxhash 3.6", "192.0.2.1"))
     assert all(fact in usual for fact in ("xxhash 1.0", "192.0.2.0", "192.0.2.2"))
     assert "numpy" not in mismatch
-    found = check_results(FAULTLESS.assign(version_mismatch=mismatch))
+    found = check_results(FAULTLESS.assign(version_mismatch=mismatch), NO_SUITE)
     assert set(found["rule"]) == {"mixed-versions"}
     assert all(mismatch in words for words in found["words"])
 

@@ -73,7 +73,7 @@ class Sweeps:
         console = Terminal(file=self.screen, width=200)
         ended = run_suite(prepare_sweep(suite, self.folder), console)
         assert ended.is_complete
-        print_outcome(console, Sweep(store.read_runs(self.folder), self.folder), ended.runs)
+        print_outcome(console, Sweep.read(self.folder), ended.runs)
         return [config.protocol for config in backend.ran]
 
 

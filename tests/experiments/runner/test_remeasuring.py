@@ -10,6 +10,7 @@ import paxoscope
 from experiments.analysis.comparison_table.marks import Basis, Marking
 from experiments.analysis.estimates.ratio import Verdict
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import SweepContext
 from experiments.jobs.submit import _copy_previous
 from experiments.runner.progress.monitor import ProgressWriter
 from experiments.runner.progress.time_estimate import expected_s
@@ -265,7 +266,7 @@ def test_a_job_adds_its_attempts_to_those_at_home(hosts, tmp_path: Path, on_clus
 def sweep_beside(hosts: BusyHosts, busy_protocols: set[str], suite: Suite = GRID) -> Sweep:
     hosts.background = lambda run: 0.2 if run.config.protocol in busy_protocols else IDLE_SHARE
     hosts.run(suite)
-    return Sweep(store.read_runs(hosts.folder), hosts.folder)
+    return Sweep.read(hosts.folder)
 
 
 @pytest.mark.parametrize(
@@ -291,14 +292,14 @@ def test_a_machine_that_stays_busy_gives_bounds(hosts, busy_protocols, bound, ve
 def test_one_disturbed_repeat_of_three_makes_no_bound(hosts) -> None:
     hosts.disturb(0.2, 0.2, 0.2)
     hosts.run(GRID)
-    table = Sweep(store.read_runs(hosts.folder)).table()
+    table = Sweep(store.read_runs(hosts.folder), SweepContext.read(hosts.folder)).table()
     assert table.against_protocol(table.rows[-1]).times.bound == "exact"
 
 
 def test_one_disturbed_repeat_of_two_makes_a_bound(hosts) -> None:
     hosts.background = lambda run: 0.12 if run.repeat else IDLE_SHARE
     hosts.run(Suite(name="two", repeats=2, base=BASE, axes=PROTOCOLS))
-    table = Sweep(store.read_runs(hosts.folder)).table()
+    table = Sweep(store.read_runs(hosts.folder), SweepContext.read(hosts.folder)).table()
     assert [row.cell(THROUGHPUT).estimate.bound for row in table.rows] == ["at least"] * 2
 
 
@@ -314,5 +315,5 @@ def test_the_runs_of_an_earlier_release_keep_their_numbers_and_warnings(hosts, t
     shutil.copytree(hosts.folder, earlier)
     store.read_runs(earlier).drop(columns="disturbance").to_parquet(earlier / store.RUNS_FILE)
     assert list(paxoscope.load(earlier).warnings["rule"]).count("busy-machine") == RUNS
-    table = Sweep(store.read_runs(earlier)).table()
+    table = Sweep(store.read_runs(earlier), SweepContext.read(earlier)).table()
     assert table.against_protocol(table.rows[-1]).times.bound == "exact"

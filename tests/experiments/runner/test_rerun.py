@@ -10,6 +10,8 @@ from actors import operating_system
 from dashboards.app.form import origins
 from dashboards.app.form.fields import NAME
 from dashboards.app.form.review import review
+from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.runner.preparation import prepare_sweep
 from experiments.runner.rerun import hardware_change, warn_of_other_hardware
 from experiments.suite import Suite
@@ -84,5 +86,6 @@ def test_the_form_adds_no_local_runs_to_a_test_bed_result(on_test_bed: Path) -> 
 
 
 def test_a_comparison_names_a_dropped_test_bed() -> None:
-    (difference,) = differences(sweep_of().assign(**TEST_BED), sweep_of().assign(**HERE))
+    sides = (Sweep(sweep_of().assign(**hardware), NO_SUITE) for hardware in (TEST_BED, HERE))
+    (difference,) = differences(*sides)
     assert "10 Mbit/s" in difference.before

@@ -8,6 +8,7 @@ from dashboards.figures.throughput import throughput_by_clients
 from dashboards.summary import findings_of
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.schema.variants import with_variants
 from experiments.storage.presentations import protocol_name
 from tests.support.results.result_set import runs_of, with_data
@@ -41,7 +42,7 @@ def test_each_kind_of_groups_is_a_line_with_its_own_name_and_colour(cases: tuple
 
 def test_findings_compare_groups_with_the_plain_protocol() -> None:
     runs = _runs("a", "b", "c")
-    comparison = findings_of(Sweep(runs)).comparison
+    comparison = findings_of(Sweep(runs, NO_SUITE)).comparison
     assert comparison is not None
     assert [protocol_name(curve.protocol) for curve in comparison.curves] == NAMES
     assert comparison.ratio == pytest.approx(6)

@@ -124,7 +124,7 @@ def test_the_last_suite_of_a_reused_folder_decides(tmp_path: Path) -> None:
 def test_every_reader_shows_one_hardware_and_names_the_other(tmp_path: Path) -> None:
     runs, folder = resumed({}, {"link_mbit_s": 25.0}), tmp_path / "mixed"
     write_results(folder, runs)
-    sweep, results = Sweep(store.read_runs(folder), folder), paxoscope.load(folder)
+    sweep, results = Sweep.read(folder), paxoscope.load(folder)
     for points in (sweep.points, results.points, ResultIndex(tmp_path).points(["mixed"])):
         assert points["throughput_rps_high"].tolist() == runs["throughput_rps"][:2].tolist()
     assert set(results.warnings.query("severity == 'error'")["rule"]) == {"other-hardware"}

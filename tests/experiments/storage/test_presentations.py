@@ -14,6 +14,7 @@ from actors.protocols.presentation import Presentation
 from actors.protocols.registry import PROTOCOLS
 from dashboards.figures.offloading import WITHOUT_OFFLOADING, in_order, way
 from dashboards.figures.style import theme
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.storage import presentations, store
 from experiments.storage.environment import ROOT
 from experiments.storage.presentations import protocol_name
@@ -111,9 +112,12 @@ def test_a_new_file_in_the_package_shows_its_label_colour_and_citation(tmp_path:
     program = (
         "from experiments.text.methods import paragraph as m, references as r\n"
         "from dashboards.figures.offloading import way\n"
-        "from experiments.storage import presentations, store\n"
-        "runs = store.read_runs('results/s')\n"
-        "print(m.methods_paragraph(runs, r.LATEX), r.bibtex(m.cited(runs)))\n"
+        "from experiments.analysis import Sweep\n"
+        "from experiments.storage import presentations\n"
+        "from pathlib import Path\n"
+        "sweep = Sweep.read(Path('results/s'))\n"
+        "print(m.methods_paragraph(sweep.runs, sweep.context, r.LATEX))\n"
+        "print(r.bibtex(m.cited(sweep.runs, sweep.context)))\n"
         "print(way('quick'), presentations.comparisons())"
     )
     printed = python(tmp_path, code, "-c", program)
@@ -133,9 +137,9 @@ def test_results_present_a_users_protocol_as_text_and_without_its_file(tmp_path:
     assert "quick" not in PROTOCOLS.known()
     assert (protocol_name("quick"), theme.colour("quick")) == (HOSTILE, "#12AB34")
     assert r"\& 5\% \textbackslash{}x\}\{\$~\cite{quick}" in methods_paragraph(
-        runs, references.LATEX
+        runs, NO_SUITE, references.LATEX
     )
-    assert r"Doe, Zo{\"{e}}" in references.bibtex(cited(runs))
+    assert r"Doe, Zo{\"{e}}" in references.bibtex(cited(runs, NO_SUITE))
 
 
 def test_the_text_of_a_paper_stays_text_in_bibtex() -> None:

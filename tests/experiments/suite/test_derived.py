@@ -5,11 +5,12 @@ from pathlib import Path
 import pytest
 
 import paxoscope
+from experiments.analysis.sweep_context import Baseline
 from experiments.analysis.variation import swept_settings
 from experiments.storage import store
 from experiments.suite import Suite
 from experiments.suite.run_config import RunConfig, first_conflict
-from experiments.text.setting_names import value_texts
+from experiments.text.setting_names import value_texts_among
 
 SHORT = {"backend": "simulation", "clients": 1, "window": 2, "warmup_s": 0.1, "duration_s": 0.1}
 
@@ -50,8 +51,11 @@ def test_each_disk_adds_its_sync_time_and_is_the_only_varied_setting(tmp_path: P
     assert latency_ms == pytest.approx({"none": 4, "ssd": 4.5, "cloud-volume": 6}, rel=0.02)
     assert swept_settings(runs) == ["disk"]
     assert len(paxoscope.load(tmp_path / "out").table()) == 3
-    assert "no sync" in value_texts("disk", ["none"], runs)["none"]
-    assert "2 ms" in value_texts("disk", ["none"], runs.assign(crash_model="full"))["none"]
+    assert "no sync" in value_texts_among("disk", ["none"], runs, Baseline())["none"]
+    assert (
+        "2 ms"
+        in value_texts_among("disk", ["none"], runs.assign(crash_model="full"), Baseline())["none"]
+    )
 
 
 @pytest.mark.system

@@ -5,7 +5,6 @@ import pytest
 
 import paxoscope
 from experiments.analysis.sweep import Sweep
-from experiments.storage import store
 from experiments.suite.subjects import QUESTIONS
 from experiments.text.headline import headline_of
 
@@ -41,7 +40,7 @@ Where S-Paxos has no simple formula, its ratio to JPaxos must rise along the axi
 def test_a_question_has_the_predicted_answer_and_no_warning(name, seed, tmp_path):
     results = paxoscope.run(name, out=tmp_path, seed=seed)
     assert not (results.runs["overloaded"] > 0).any()
-    sweep = Sweep(store.read_runs(tmp_path), tmp_path)
+    sweep = Sweep.read(tmp_path)
     table = sweep.table()
     headline = headline_of(sweep, table)
     assert headline.answer

@@ -6,14 +6,15 @@ import pandas as pd
 import pytest
 
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE, SweepContext
 from experiments.analysis.sweep_pair import Side, SweepPair
-from experiments.schema import suite_order
 from experiments.text.headline import WORDS_MAX, count_words, headline_of
 from experiments.text.text_table import text_table_of
 from tests.support.facts import facts, numbers
 from tests.support.sweeps import (
     at_equal_load,
     below_peak,
+    context_of,
     missed_peaks,
     speedup_by_hosts,
     sweep_of,
@@ -21,10 +22,11 @@ from tests.support.sweeps import (
 )
 
 THREE = ["jpaxos", "pigpaxos", "spaxos"]
+WITHIN_30_MS = context_of(load="auto", p99_limit_ms=30)
 
 
-def line_of(runs: pd.DataFrame) -> str:
-    sweep = Sweep(runs)
+def line_of(runs: pd.DataFrame, context: SweepContext = NO_SUITE) -> str:
+    sweep = Sweep(runs, context)
     return headline_of(sweep, sweep.table()).answer
 
 
@@ -39,9 +41,7 @@ def flat_near_limit(jpaxos_rps: float) -> pd.DataFrame:
         met_rps = jpaxos_rps if protocol == "jpaxos" else 250
         return {20: 24.0, met_rps: 24.9, 1.04 * met_rps: 25.1, 280: 26.0}
 
-    runs = at_equal_load(sweep_of(speedup_by_hosts), medians_ms).assign(p99_interval_share=0.2)
-    suite_order.remember(runs, {"load": "auto", "p99_limit_ms": 30})
-    return runs
+    return at_equal_load(sweep_of(speedup_by_hosts), medians_ms).assign(p99_interval_share=0.2)
 
 
 def test_an_inconclusive_ratio_comes_with_both_values_and_its_interval() -> None:
@@ -58,13 +58,15 @@ def test_an_inconclusive_downtime_comes_with_both_values() -> None:
 
 
 def test_an_inconclusive_rate_within_a_limit_is_the_answer() -> None:
-    assert numbers(line_of(flat_near_limit(125)))[:4] == ["30", "2.0", "250", "125"]
+    assert numbers(line_of(flat_near_limit(125), WITHIN_30_MS))[:4] == ["30", "2.0", "250", "125"]
 
 
 def test_a_baseline_is_answered_by_the_main_measure_although_that_is_inconclusive() -> None:
     before, after = flat_near_limit(125), flat_near_limit(200)
     after["latency_ms_p50"] *= 0.5
-    pair = SweepPair(Side("before", Sweep(before)), Side("after", Sweep(after)))
+    pair = SweepPair(
+        Side("before", Sweep(before, WITHIN_30_MS)), Side("after", Sweep(after, WITHIN_30_MS))
+    )
     assert {"200", "125"} <= set(numbers(headline_of(pair.sweep, pair.sweep.table()).answer))
 
 
@@ -95,7 +97,7 @@ def test_three_rows_name_both_alternatives_with_gain_and_price() -> None:
     runs = at_light_load(peaks, jpaxos=10.0, pigpaxos=5.0, spaxos=15.0)
     gain_and_price = ["S-Paxos", "2.0", "JPaxos", "1.5", "100"]
     assert facts(line_of(runs)) == [*gain_and_price, "PigPaxos", "1.5", "0.50"]
-    head = headline_of(Sweep(runs), Sweep(runs).table())
+    head = headline_of(Sweep(runs, NO_SUITE), Sweep(runs, NO_SUITE).table())
     shown = [head.title, head.answer, *(tag.text for tag in head.tags)]
     assert count_words(" ".join(shown)) <= WORDS_MAX
 
@@ -229,7 +231,7 @@ def on_shared_cores(limited_by: list[str], **axes) -> pd.DataFrame:
     ],
 )
 def test_a_saturated_machine_ranks_no_protocols(runs: pd.DataFrame) -> None:
-    table = Sweep(runs).table()
+    table = Sweep(runs, NO_SUITE).table()
     assert "machine" in line_of(runs)
     assert "of JPaxos" not in line_of(runs)
     assert table.against_protocol(table.rows[-1]) is None
@@ -248,7 +250,7 @@ def test_a_saturated_machine_still_shows_the_effect_of_a_setting() -> None:
 
 @pytest.mark.parametrize("protocols", [["jpaxos"], ["jpaxos", "spaxos"]])
 def test_runs_with_and_without_a_quota_share_no_ratio(protocols: list[str]) -> None:
-    sweep = Sweep(sweep_of(protocol=protocols, soft_quota_cores=[0.0, 0.25]))
+    sweep = Sweep(sweep_of(protocol=protocols, soft_quota_cores=[0.0, 0.25]), NO_SUITE)
     table = sweep.table()
     ratios = [table.against_first(row) for row in table.rows]
     assert not any(ratio and ratio.has_number for ratio in ratios)
@@ -257,7 +259,9 @@ def test_runs_with_and_without_a_quota_share_no_ratio(protocols: list[str]) -> N
 
 def test_a_recovery_that_only_some_repeats_have_is_counted() -> None:
     runs = sweep_of(protocol=["raft"], repeat=[0, 1, 2])
-    sweep = Sweep(runs.assign(faults="1 kill host leader", recovery_s=[1.0, math.nan, 2.0]))
+    sweep = Sweep(
+        runs.assign(faults="1 kill host leader", recovery_s=[1.0, math.nan, 2.0]), NO_SUITE
+    )
     table = text_table_of(sweep, sweep.table(), 10)
     cells = dict(zip((each.measure for each in table.columns), table.rows[0].cells, strict=True))
     assert numbers(cells["recovery_s"].text) == ["1", "3"]
@@ -270,5 +274,5 @@ def test_a_constant_latency_of_a_random_simulation_is_no_noise(measure: str) -> 
         return dict.fromkeys(latencies, 75.0 if protocol == "spaxos" else 60.0)
 
     runs = without_noise(sweep_of(results)).assign(loss_fraction=0.001)
-    table = Sweep(runs).table(measure=measure)
+    table = Sweep(runs, NO_SUITE).table(measure=measure)
     assert table.against_protocol(table.rows[1]).verdict.is_clear

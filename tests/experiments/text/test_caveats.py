@@ -15,14 +15,14 @@ from experiments.analysis.comparison_table.marks import BY_SERIOUSNESS
 from experiments.analysis.estimates.cell import WARNED
 from experiments.analysis.estimates.estimate import AT_LEAST
 from experiments.analysis.sweep import Sweep
-from experiments.schema import suite_order
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.suite.overrides import from_texts
 from experiments.text.caveats import Scope
 from experiments.text.result_table import unstated_warnings
 from tests.support.facts import numbers
 from tests.support.results.folders import write_results
 from tests.support.results.table_texts import printed, texts_of
-from tests.support.sweeps import missed_peaks, speedup_by_hosts, sweep_of, without_noise
+from tests.support.sweeps import context_of, missed_peaks, speedup_by_hosts, sweep_of, without_noise
 
 PAIR = without_noise(sweep_of(speedup_by_hosts)).assign(in_flight=1.0, clients=3)
 BY_SCOPE = {
@@ -57,7 +57,7 @@ def test_a_caveat_is_marked_only_at_its_scope(scope: Scope, expected: object) ->
 @pytest.mark.parametrize("scope", Scope)
 def test_the_terminal_and_the_paper_state_a_caveat_once(scope: Scope) -> None:
     runs = BY_SCOPE[scope]
-    sweep, (caveat,) = Sweep(runs), texts_of(runs).caveats
+    sweep, (caveat,) = Sweep(runs, NO_SUITE), texts_of(runs).caveats
     terminal = printed(runs, 300)
     for view in (terminal, captions.of_table(sweep), latex_with_notes(sweep, sweep.table())):
         assert (view.lower().count(caveat.label), view.count(caveat.detail)) == (1, 1)
@@ -75,7 +75,7 @@ def test_the_report_gives_each_fix_once(tmp_path: Path) -> None:
 def test_a_cell_shows_its_most_serious_mark_and_the_frame_keeps_all() -> None:
     runs = missed_peaks(PAIR, "protocol == 'spaxos'").assign(loading_share=[0.0, 0.5], clients=100)
     assert marks(runs) == ([], [AT_LEAST, AT_LEAST, WARNED, WARNED])
-    assert as_frame(Sweep(runs).table())["throughput_rps_marks"][1] == AT_LEAST + WARNED
+    assert as_frame(Sweep(runs, NO_SUITE).table())["throughput_rps_marks"][1] == AT_LEAST + WARNED
 
 
 def test_a_dagger_on_the_heading_does_not_hide_another_warning_in_a_cell() -> None:
@@ -104,7 +104,7 @@ def test_an_imprecise_p99_has_its_interval_beside_it() -> None:
         run_length="until_steady", latency_ms_p99=200.0, p99_interval_share=[0.25, 0.05]
     )
     assert [numbers(row.cells[-1].note) for row in texts_of(runs).rows] == [["160", "250"], []]
-    sweep = Sweep(runs)
+    sweep = Sweep(runs, NO_SUITE)
     assert "(160--250)" in latex_with_notes(sweep, sweep.table())
     frame = as_frame(sweep.table())
     assert frame.loc[0, ["latency_ms_p99_low", "p99_interval_share"]].tolist() == [200, 0.25]
@@ -137,8 +137,8 @@ def test_the_stored_ends_decide_whether_a_p99_shows_its_interval() -> None:
 def test_a_fix_extends_an_axis_instead_of_replacing_it() -> None:
     axes = {"replicas": [3, 5], "arrival_rate_rps": [100.0, 200.0]}
     runs = without_noise(sweep_of(**axes)).assign(limited_by="offered rate")
-    suite_order.remember(runs, {"axes": axes, "measure": "throughput_rps"})
-    (fix,) = (each.fix for each in texts_of(runs).footnotes if each.mark == AT_LEAST)
+    texts = texts_of(runs, context=context_of(axes=axes, measure="throughput_rps"))
+    (fix,) = (each.fix for each in texts.footnotes if each.mark == AT_LEAST)
     _, setting = shlex.split(fix.options)
     assert from_texts([setting]) == {"arrival_rate_rps": [100, 200, 400]}
 

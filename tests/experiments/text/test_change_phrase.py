@@ -3,15 +3,15 @@
 import re
 from typing import Any
 
-import pandas as pd
 import pytest
 
-from experiments.schema import suite_order
+from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_pair import SweepPair
 from experiments.text.change_phrase import change_phrase
 from experiments.text.differences import pair_text
 from experiments.text.headline import headline_of, pair_answer
 from tests.support.results.sweep_pairs import halved, pair_of, sweep
-from tests.support.sweeps import at_equal_load
+from tests.support.sweeps import at_equal_load, context_of
 
 CODE = {"commit": "f" * 40}
 
@@ -45,13 +45,13 @@ CODE = {"commit": "f" * 40}
 )
 def test_the_phrase_names_every_difference(change: dict[str, Any], phrase: str) -> None:
     old = sweep()
-    named = change_phrase(pair_of(old, old.assign(**change)).sweep.runs)
+    named = change_phrase(pair_of(old, old.assign(**change)).sweep)
     assert named == phrase
 
 
 def test_further_values_on_an_axis_are_no_change() -> None:
     pair = pair_of(sweep(replicas=[3, 5]), sweep(replicas=[3, 5, 7], modelled_cores=[8]))
-    assert change_phrase(pair.sweep.runs) == "going from 1 to 8 cores"
+    assert change_phrase(pair.sweep) == "going from 1 to 8 cores"
 
 
 @pytest.mark.system
@@ -72,15 +72,14 @@ def test_a_change_without_an_effect_is_not_answered_by_the_ratio_of_the_protocol
     assert "JPaxos" not in answer
 
 
-def auto_at(rate_rps: float, suite: dict[str, Any], **settings: Any) -> pd.DataFrame:
+def auto_at(rate_rps: float, suite: dict[str, Any], **settings: Any) -> Sweep:
     runs = at_equal_load(sweep(), lambda **_: {rate_rps: 10.0}).assign(**settings)
-    suite_order.remember(runs, {"load": "auto", **suite})
-    return runs
+    return Sweep(runs, context_of(**{"load": "auto", **suite}))
 
 
 def test_an_automatic_rate_is_no_change() -> None:
-    pair = pair_of(auto_at(20, {}), auto_at(50, {}, modelled_cores=8))
-    assert change_phrase(pair.sweep.runs) == "going from 1 to 8 cores"
+    pair = SweepPair.of(auto_at(20, {}), auto_at(50, {}, modelled_cores=8))
+    assert change_phrase(pair.sweep) == "going from 1 to 8 cores"
     assert [each.key for each in pair_text(pair).differences] == ["modelled_cores"]
 
 
@@ -88,5 +87,5 @@ def test_an_automatic_rate_is_no_change() -> None:
     "suite", [{"base": {"arrival_rate_rps": 50}}, {"cases": {"": {"arrival_rate_rps": 50}}}]
 )
 def test_a_given_rate_is_a_change(suite: dict[str, Any]) -> None:
-    pair = pair_of(auto_at(20, {}), auto_at(50, suite))
+    pair = SweepPair.of(auto_at(20, {}), auto_at(50, suite))
     assert [each.key for each in pair_text(pair).differences] == ["arrival_rate_rps"]

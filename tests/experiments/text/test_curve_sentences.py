@@ -3,9 +3,9 @@
 import re
 
 from experiments.analysis.sweep import Sweep
-from experiments.schema import suite_order
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.text.curve_sentences import curve_sentences
-from tests.support.sweeps import at_equal_load, speedup_by_hosts, sweep_of
+from tests.support.sweeps import at_equal_load, context_of, speedup_by_hosts, sweep_of
 
 RATES_RPS = 100, 180, 240, 270
 """JPaxos peaks at 300 requests/s, and S-Paxos at 600."""
@@ -19,7 +19,7 @@ def curves(*jpaxos_ms: float, **axes) -> Sweep:
             return dict(zip(RATES_RPS, jpaxos_ms, strict=False))
         return dict.fromkeys([*RATES_RPS, 500], 20.0)
 
-    return Sweep(at_equal_load(sweep_of(speedup_by_hosts, **axes), medians_ms))
+    return Sweep(at_equal_load(sweep_of(speedup_by_hosts, **axes), medians_ms), NO_SUITE)
 
 
 def said(sweep: Sweep) -> str:
@@ -48,9 +48,8 @@ def test_a_range_ends_at_the_last_shared_rate_and_not_at_a_peak() -> None:
 
 
 def test_the_rates_that_a_user_gives_do_not_stand_for_the_whole_curve() -> None:
-    runs = curves(10, 10, 11).runs
-    suite_order.remember(runs, {"load": "auto", "axes": {"arrival_rate_rps": [100, 180, 240]}})
-    assert facts(Sweep(runs)) == ["JPaxos", "100", "240"]
+    context = context_of(load="auto", axes={"arrival_rate_rps": [100, 180, 240]})
+    assert facts(Sweep(curves(10, 10, 11).runs, context)) == ["JPaxos", "100", "240"]
 
 
 def test_a_range_keeps_the_rates_without_a_clear_difference() -> None:

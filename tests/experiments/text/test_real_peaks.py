@@ -5,9 +5,9 @@ import re
 import pytest
 
 from experiments.analysis.sweep import Sweep
-from experiments.schema import suite_order
 from experiments.text.headline import headline_of
 from tests.support.curves import curves
+from tests.support.sweeps import context_of
 
 LINK = {"limited_by": "uplink", "busiest_resource": "uplink of the leader"}
 CPU = {"limited_by": "CPU", "busiest_resource": "CPU of the leader"}
@@ -22,8 +22,7 @@ def headline(jpaxos, spaxos, *, is_real=True, **suite):
         is_peak = (runs["protocol"] == protocol) & (runs["peak_role"] == "at")
         for column, value in {"latency_ms_p50": 100.0, **columns}.items():
             runs.loc[is_peak, column] = value
-    suite_order.remember(runs, {"load": "auto", **suite})
-    sweep = Sweep(runs)
+    sweep = Sweep(runs, context_of(**{"load": "auto", **suite}))
     return headline_of(sweep, sweep.table())
 
 

@@ -6,6 +6,7 @@ from typing import Any
 import pandas as pd
 import pytest
 
+from experiments.analysis.sweep_context import Baseline
 from experiments.analysis.variation import KEYS, SETTINGS
 from experiments.suite import built_in_suites, load_suite
 from experiments.text import setting_names
@@ -57,4 +58,4 @@ def test_no_two_settings_have_one_heading() -> None:
 @pytest.mark.parametrize(("suite", "text"), [("slow_hosts", "rotating owners"), ("mine", "turns")])
 def test_only_a_built_in_case_is_shown_by_the_term_for_its_design(suite: str, text: str) -> None:
     points = pd.DataFrame({"suite": [suite], "case": ["turns"]})
-    assert setting_names.value_texts("case", ["turns"], points) == {"turns": text}
+    assert setting_names.value_texts_among("case", ["turns"], points, Baseline()) == {"turns": text}

@@ -8,6 +8,7 @@ import pytest
 
 from experiments.analysis.real_cores import CoreKind, cores_by_kind
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.analysis.warnings.hardware_rules import ABOUT_HARDWARE
 from experiments.text import tags
 from experiments.text.headline import WORDS_MAX, count_words, headline_of
@@ -17,7 +18,7 @@ from tests.support.sweeps import analysed, speedup_by_hosts, sweep_of, without_n
 
 
 def with_tone(runs: pd.DataFrame, tone: str) -> list[str]:
-    sweep = Sweep(without_noise(runs))
+    sweep = Sweep(without_noise(runs), NO_SUITE)
     return [tag.text for tag in headline_of(sweep, sweep.table()).tags if tag.tone == tone]
 
 
@@ -82,7 +83,7 @@ def test_the_tags_and_the_methods_state_the_cores_of_real_hosts(
     ],
 )
 def test_what_real_hosts_had_to_share_is_a_tag(columns: dict[str, Any], rule: str) -> None:
-    sweep = Sweep(sweep_of().assign(**NODES | {"machines": 1.0} | columns))
+    sweep = Sweep(sweep_of().assign(**NODES | {"machines": 1.0} | columns), NO_SUITE)
     shown = {tag.text for tag in headline_of(sweep, sweep.table()).tags}
     assert "".join(name for name in ABOUT_HARDWARE if tags.rule_name(name) in shown) == rule
 
@@ -122,7 +123,7 @@ def test_the_first_tag_says_where_the_clients_are_if_the_hosts_are_elsewhere(
 @pytest.mark.parametrize(("backend", "shown"), [("ray", ["4"]), ("simulation", [])])
 def test_slow_motion_is_named_unless_time_is_virtual(backend: str, shown: list[str]) -> None:
     runs = sweep_of().assign(dilation=[2.0, 4.0], backend=backend, machines=1.0)
-    texts = [tag.text for tag in tags.about_runs(Sweep(runs)) if tag.tone == "plain"]
+    texts = [tag.text for tag in tags.about_runs(Sweep(runs, NO_SUITE)) if tag.tone == "plain"]
     assert numbers(" ".join(texts)) == shown
 
 
@@ -146,7 +147,7 @@ def test_a_warning_is_a_tag_if_it_concerns_most_runs(warmups_s: list[float], cou
 
 def test_conditions_give_way_to_a_long_title_and_are_not_lost() -> None:
     runs = without_noise(sweep_of(speedup_by_hosts).assign(jitter_ms=0.1, network_delay_ms=5.0))
-    sweep = Sweep(runs.assign(suite=" ".join(["word"] * 18)))
+    sweep = Sweep(runs.assign(suite=" ".join(["word"] * 18)), NO_SUITE)
     head = headline_of(sweep, sweep.table())
     shown = " ".join([head.title, head.answer, *(tag.text for tag in head.tags)])
     assert head.further_conditions
@@ -157,7 +158,7 @@ def test_conditions_give_way_to_a_long_title_and_are_not_lost() -> None:
 def test_cores_and_execution_time_are_tags_if_they_are_not_the_profiles() -> None:
     def shown(**settings: Any) -> str:
         hosts = {"profile": "srds12", "cpu_us_per_executed_request": 1.4} | settings
-        return " ".join(tags.conditions(Sweep(sweep_of().assign(**hosts)).points))
+        return " ".join(tags.conditions(Sweep(sweep_of().assign(**hosts), NO_SUITE).points))
 
     assert "1.4" not in shown()
     assert {"8", "250"} <= set(numbers(shown(modelled_cores=8, cpu_us_per_executed_request=250.0)))
@@ -190,8 +191,8 @@ def test_cases_that_differ_only_in_a_setting_without_effect_get_a_warning() -> N
 )
 def test_what_decides_a_result_is_the_first_tag(columns: dict[str, Any], fact: str) -> None:
     ordinary = without_noise(sweep_of(speedup_by_hosts))
-    assert fact not in tags.conditions(Sweep(ordinary).points)[0]
-    assert fact in tags.conditions(Sweep(ordinary.assign(**columns)).points)[0]
+    assert fact not in tags.conditions(Sweep(ordinary, NO_SUITE).points)[0]
+    assert fact in tags.conditions(Sweep(ordinary.assign(**columns), NO_SUITE).points)[0]
 
 
 @pytest.mark.parametrize(
@@ -199,12 +200,12 @@ def test_what_decides_a_result_is_the_first_tag(columns: dict[str, Any], fact: s
 )
 def test_the_cpu_is_unlimited_only_in_simulations_without_costs(columns: dict[str, Any]) -> None:
     runs = without_noise(sweep_of())
-    assert "unlimited CPU" in tags.conditions(Sweep(runs).points)
-    assert "unlimited CPU" not in tags.conditions(Sweep(runs.assign(**columns)).points)
+    assert "unlimited CPU" in tags.conditions(Sweep(runs, NO_SUITE).points)
+    assert "unlimited CPU" not in tags.conditions(Sweep(runs.assign(**columns), NO_SUITE).points)
 
 
 @pytest.mark.parametrize(("runs", "shown"), [(6, ["3"]), (5, ["2", "3"]), (1, [])])
 def test_a_tag_counts_the_repeats(runs: int, shown: list[str]) -> None:
-    sweep = Sweep(without_noise(sweep_of(repeat=range(3))).head(runs))
+    sweep = Sweep(without_noise(sweep_of(repeat=range(3))).head(runs), NO_SUITE)
     texts = [tag.text for tag in tags.about_runs(sweep) if tag.tone == "plain"]
     assert numbers(" ".join(texts)) == shown

@@ -72,6 +72,7 @@ def test_every_output_names_both_limits(root: Path, capsys: pytest.CaptureFixtur
     pair = index.pair("tight", "loose")
     baseline, current = (paxoscope.load(root / name) for name in ("loose", "tight"))
     assert compare.run(root / "loose", root / "tight", 5) == 0
+    bars = headline.throughput(None, pair.sweep.points, context=pair.sweep.context)
     outputs = {
         "compare": " ".join(capsys.readouterr().out.split()),
         "comparison": repr(paxoscope.compare(baseline, current)),
@@ -79,7 +80,7 @@ def test_every_output_names_both_limits(root: Path, capsys: pytest.CaptureFixtur
         "page": " ".join(texts(results.layout(index, "folder=tight&baseline=loose")).split()),
         "report": suite_report.render_pair(pair),
         "latex": latex_with_notes(pair.sweep, pair.sweep.table()),
-        "bars": " ".join(headline.throughput(None, pair.sweep.points).layout.meta["notes"]),
+        "bars": " ".join(bars.layout.meta["notes"]),
     }
     for name, text in outputs.items():
         assert ("30 ms" in text, "13 ms" in text, NO_DIFFERENCE in text) == (True, True, False), (
@@ -89,10 +90,12 @@ def test_every_output_names_both_limits(root: Path, capsys: pytest.CaptureFixtur
 
 
 def test_the_figures_have_each_folders_rates_and_limit(root: Path) -> None:
-    points = ResultIndex(root).pair("tight", "loose").sweep.points
-    bars = headline.throughput(None, points).select_traces({"type": "bar"})
+    both = ResultIndex(root).pair("tight", "loose").sweep
+    bars = headline.throughput(None, both.points, context=both.context).select_traces(
+        {"type": "bar"}
+    )
     assert sorted(y for bar in bars for y in bar.y if y > 0) == [100, 200, 500]
-    lines = headline.latency(points).select_traces({"meta": "limit"})
+    lines = headline.latency(both.points, context=both.context).select_traces({"meta": "limit"})
     assert sorted(line.y[0] for line in lines) == [13, 30]
 
 

@@ -6,6 +6,7 @@ from typing import Any
 import pandas as pd
 
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.analysis.sweep_pair import Side, SweepPair
 from experiments.suite import Suite
 from tests.support.results.folders import write_results
@@ -27,7 +28,7 @@ def halved(runs: pd.DataFrame, **changes: Any) -> pd.DataFrame:
 
 
 def pair_of(baseline: pd.DataFrame, current: pd.DataFrame) -> SweepPair:
-    return SweepPair(Side("old", Sweep(baseline)), Side("new", Sweep(current)))
+    return SweepPair(Side("old", Sweep(baseline, NO_SUITE)), Side("new", Sweep(current, NO_SUITE)))
 
 
 def write_curves(

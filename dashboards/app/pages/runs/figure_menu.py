@@ -25,7 +25,7 @@ from dashboards.figures.drawing.curves import varies
 from dashboards.figures.drawing.view import View
 from dashboards.figures.scatter import LATENCY, label_by_folder, short_names
 from dashboards.figures.selection.questions import QUESTIONS
-from experiments.analysis import accepted_p99_ms
+from experiments.analysis import Sweep
 
 CUSTOM = "custom"
 """The name of the figure with custom axes."""
@@ -170,16 +170,17 @@ def draw(chosen: Selection, name: str) -> go.Figure:
     measure = {"x": options.pop("x")} if options.get("x") in METRICS else {}
     view = View.taken_from(options)
     options |= measure
+    context = chosen.results.context(chosen.folders)
     points = chosen.points if _needs_run_ids(chosen, name) else chosen.all_points
     if not entry.takes_points:
         runs = _runs_of(chosen, points)
         named = runs.set_axis(runs["folder"] + "/" + runs["run_id"])
-        return entry.draw(chosen.path, named.drop(columns=["folder", "point"]), view, **options)
+        sweep = Sweep(named.drop(columns=["folder", "point"]), context, chosen.path)
+        return entry.draw_all(sweep, view, **options)
     if "p99_ms_max" in entry.options:
-        options["p99_ms_max"] = accepted_p99_ms(chosen.path)
-    if entry.takes_view:
-        return entry.plot(points, view=view, **options)
-    return entry.plot(chosen.points, **options)
+        options["p99_ms_max"] = context.suite.p99_ms_max
+    shown = points if entry.takes_view else chosen.points
+    return entry.draw_tables([shown], context, view, options)
 
 
 def recipe(chosen: Selection, name: str) -> Recipe:

@@ -18,6 +18,7 @@ from dashboards.figures.catalogue import CATALOGUE
 from dashboards.figures.failures import Failure, attempt
 from dashboards.figures.style import theme
 from dashboards.report.page_style import restyle
+from experiments.analysis.sweep import Sweep
 from experiments.analysis.warnings.result_checks import PERCENTILE
 from experiments.errors import InputError
 from experiments.schema import cell, is_valid, points_in, varying_settings
@@ -79,18 +80,19 @@ def parts(chosen: Selection) -> dict[str, Any]:
     if figure.layout.height == theme.HEIGHT_PIXELS:
         figure.update_layout(height=_COMPACT_HEIGHT_PIXELS)
     points = with_printed_values(figure, chosen.points)
-    all_runs = chosen.results.runs(chosen.state.folders)
+    folders = chosen.state.folders
+    pooled = Sweep(chosen.results.runs(folders), chosen.results.context(folders))
     return {
         "figure": figure,
         "code": figure_menu.code(drawn.chosen, drawn.name),
         "notice": drawn.notice,
         "description": CATALOGUE[drawn.name].plot.describe(figure),
-        "conditions": _conditions(points, all_runs),
+        "conditions": _conditions(points, pooled.all_runs),
         "controls": controls.adapted(chosen.results, chosen.state, drawn.name),
         "selectors": list(controls.selectors(chosen, figure)),
         "comparison": _comparison(chosen),
         "command": command.commands(chosen),
-        "warnings": components.warnings_alert(_warnings(chosen), all_runs),
+        "warnings": components.warnings_alert(_warnings(chosen), pooled),
     }
 
 

@@ -9,6 +9,7 @@ import pytest
 
 import paxoscope
 from actors.cluster.external_systems.process import FOLDER_PREFIX
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.errors import RunFailed
 from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.storage import store, to_placement
@@ -112,6 +113,6 @@ def test_the_tutorial_leads_to_a_report_and_leaves_nothing_behind(
     assert run["linearizability_checked"] == 1
     assert run["cpu_cores_leader_host"] > 0
     assert run["network_mbit_s_out_leader_host"] > 2 * run["network_mbit_s_out_other_hosts"] > 0
-    paragraph = methods_paragraph(runs, PLAIN)
+    paragraph = methods_paragraph(runs, NO_SUITE, PLAIN)
     assert run["system_version"] in paragraph
     assert "batch_bytes_max" not in paragraph

@@ -146,7 +146,8 @@ def test_titles_name_the_sweeps_and_follow_an_edit(index: ResultIndex) -> None:
 def test_compare_judges_all_runs_of_folders_that_were_filled_in_steps(tmp_path: Path) -> None:
     write_sweep(tmp_path / "a", 1.0, 4.0)
     write_sweep(tmp_path / "b", 4.0, 1.0)
-    assert [len(runs) for runs in ResultIndex(tmp_path).pair("b", "a").runs_to_judge] == [8, 8]
+    sides = ResultIndex(tmp_path).pair("b", "a").sweeps_to_judge
+    assert [len(side.all_runs) for side in sides] == [8, 8]
 
 
 def test_compare_agrees_with_the_page_about_a_reused_folder(

@@ -12,6 +12,7 @@ from dashboards.figures.drawing.grid import facts_of
 from dashboards.figures.drawing.layout import View
 from dashboards.figures.host_usage import usage_of_hosts
 from dashboards.figures.time_series.faults import runs_with_faults
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.text.setting_names import setting_phrase
 from tests.support.results.result_set import counters_of, results_with_faults, with_data
 
@@ -86,7 +87,7 @@ def test_each_case_has_its_own_highest_load_which_is_named(tables: list[pd.DataF
     notes = " ".join(facts_of(figure)["notes"])
     assert "small: 13,000" in notes
     assert "large: 52,000" in notes
-    assert "130 clients" not in captions.of_figure(latency_cdf, figure, runs)
+    assert "130 clients" not in captions.of_figure(latency_cdf, figure, runs, NO_SUITE)
 
 
 @pytest.mark.system
@@ -96,8 +97,8 @@ def test_loads_can_have_panels_and_the_caption_names_only_a_shared_one(
     runs, timeline, latency, _ = tables
     by_clients = latency_cdf(runs, timeline, latency, View(rows="clients"))
     assert {runs["clients"][trace.customdata[0]] for trace in with_data(by_clients)} == {24, 130}
-    caption = captions.of_figure(latency_cdf, by_clients, runs)
+    caption = captions.of_figure(latency_cdf, by_clients, runs, NO_SUITE)
     assert "with 130 clients" not in caption
     assert "24 or 130" in caption
     highest = latency_cdf(runs, timeline, latency)
-    assert "with 130 clients" in captions.of_figure(latency_cdf, highest, runs)
+    assert "with 130 clients" in captions.of_figure(latency_cdf, highest, runs, NO_SUITE)

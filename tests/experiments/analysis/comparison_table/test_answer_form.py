@@ -15,6 +15,7 @@ from experiments.analysis.comparison_table.answer_form import (
     answer,
 )
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.text.headline import headline_of
 from tests.support.facts import facts
 from tests.support.sweeps import (
@@ -52,7 +53,7 @@ def test_a_speedup_is_stated_at_both_ends_of_the_subject() -> None:
 
 def test_an_inconclusive_end_stays_in_the_range() -> None:
     runs = missed_peaks(sweep_of(speedup_by_hosts, replicas=[3, 5]), "replicas == 5")
-    form = form_of(Sweep(without_noise(runs)))
+    form = form_of(Sweep(without_noise(runs), NO_SUITE))
     assert isinstance(form, Speedup)
     assert [row.settings["replicas"] for row, _ in form.ends] == [3, 5]
 
@@ -92,8 +93,10 @@ def test_a_case_that_leaves_the_throughput_alone_costs_latency() -> None:
         return {"latency_ms_p50": {"a": 1.0, "b": 2.5}[case]}
 
     runs = without_noise(sweep_of(results, case=["a", "b"]))
-    assert isinstance(form_of(Sweep(runs)), Speedup), "under saturation, latency is queueing time"
-    form = form_of(Sweep(below_peak(runs, "clients > 0")))
+    assert isinstance(form_of(Sweep(runs, NO_SUITE)), Speedup), (
+        "under saturation, latency is queueing time"
+    )
+    form = form_of(Sweep(below_peak(runs, "clients > 0"), NO_SUITE))
     assert isinstance(form, Cost)
     assert [ratio.difference for _, ratio in form.changes] == [1.5, 1.5]
 
@@ -135,12 +138,14 @@ def test_a_protocol_that_ties_does_not_hide_one_that_is_behind() -> None:
 
 def test_no_value_is_named_best_while_another_is_below_its_peak() -> None:
     runs = sweep_of(protocol=["raft"], case=["a", "b", "c"]).assign(throughput_rps=[1.0, 2.0, 3.0])
-    assert isinstance(form_of(Sweep(without_noise(runs))), Cost)
-    assert form_of(Sweep(without_noise(missed_peaks(runs, "case == 'b'")))) is None
+    assert isinstance(form_of(Sweep(without_noise(runs), NO_SUITE)), Cost)
+    assert form_of(Sweep(without_noise(missed_peaks(runs, "case == 'b'")), NO_SUITE)) is None
 
 
 def test_a_change_that_may_be_noise_does_not_hide_a_clear_one() -> None:
-    form = form_of(Sweep(sweep_of(case=["a", "b"]).assign(throughput_rps=[9.0, 7.0, 9.0, 3.0])))
+    form = form_of(
+        Sweep(sweep_of(case=["a", "b"]).assign(throughput_rps=[9.0, 7.0, 9.0, 3.0]), NO_SUITE)
+    )
     assert isinstance(form, Cost)
     assert [ratio.verdict.name for _, ratio in form.changes] == ["INCONCLUSIVE", "WORSE"]
 
@@ -158,13 +163,15 @@ def test_a_plateau_has_no_start_if_its_first_point_is_noisy(
         )
         for repeat in range(3)
     ]
-    form = form_of(Sweep(pd.concat(repeats, ignore_index=True)))
+    form = form_of(Sweep(pd.concat(repeats, ignore_index=True), NO_SUITE))
     assert isinstance(form, Enough) == is_enough
 
 
 def test_nothing_is_enough_if_larger_values_are_below_their_peaks() -> None:
     runs = sweep_of(protocol=["raft"], window=WINDOWS).assign(throughput_rps=[1.0, 5.0, 5.0, 5.0])
-    assert not isinstance(form_of(Sweep(without_noise(below_peak(runs, "window > 2")))), Enough)
+    assert not isinstance(
+        form_of(Sweep(without_noise(below_peak(runs, "window > 2")), NO_SUITE)), Enough
+    )
 
 
 @pytest.mark.parametrize(("busy_ms", "load"), [(3.0, 100.0), (400.0, None)])
@@ -184,13 +191,13 @@ def test_an_unsustainable_protocol_does_not_hide_the_cost_for_another() -> None:
     runs = sweep_of(slow_hosts=["", "leader cpu 50%"]).assign(
         throughput_rps=[100.0, 50.0, 300.0, 280.0], limited_by=[*["CPU"] * 3, "lagging follower"]
     )
-    sweep = Sweep(without_noise(runs))
+    sweep = Sweep(without_noise(runs), NO_SUITE)
     assert facts(headline_of(sweep, sweep.table()).answer) == ["100", "50%", "0.50", "JPaxos"]
 
 
 def test_a_point_without_a_reply_has_no_ratio_and_no_answer() -> None:
     runs = sweep_of(protocol=["raft"], window=[1, 2]).assign(throughput_rps=[100.0, 0.0])
-    sweep = Sweep(without_noise(runs))
+    sweep = Sweep(without_noise(runs), NO_SUITE)
     assert sweep.table().against_first(sweep.table().rows[1]) is None
     assert form_of(sweep) is None
     assert "no-replies" in set(sweep.warnings["rule"])

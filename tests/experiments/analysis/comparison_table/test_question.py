@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE, SweepContext
 from experiments.errors import InputError
 from experiments.storage import store
 from experiments.suite import Suite, parse
@@ -50,7 +51,7 @@ def test_a_suite_asks_about_its_first_axis_unless_it_names_another(
 ) -> None:
     axes: dict[str, Any] = {key: [3, 5] for key in order}
     write_results(tmp_path, sweep_of(**axes), Suite(name="synthetic", axes=axes, **named))
-    question = Sweep(store.read_runs(tmp_path)).table().question
+    question = Sweep(store.read_runs(tmp_path), SweepContext.read(tmp_path)).table().question
     assert (question.subject, question.measure) == expected
 
 
@@ -68,6 +69,6 @@ def test_a_wrong_subject_or_measure_is_refused_with_the_right_one(
 
 def test_the_settings_of_a_case_for_each_protocol_belong_to_that_protocol() -> None:
     runs = sweep_of().assign(case=["a", "b"], window=[4, 8])
-    table = Sweep(runs).table()
+    table = Sweep(runs, NO_SUITE).table()
     assert table.question.varied == []
     assert table.rows[1].baseline is table.rows[0]

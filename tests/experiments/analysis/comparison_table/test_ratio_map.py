@@ -7,6 +7,7 @@ import pytest
 
 from experiments.analysis.comparison_table.ratio_map import RatioMap
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.schema.measures import MEDIAN
 from experiments.text.headline import headline_of
 from tests.support.results.sweep_pairs import pair_of
@@ -15,11 +16,11 @@ from tests.support.sweeps import below_peak, without_noise
 
 
 def map_of(runs: pd.DataFrame) -> RatioMap | None:
-    return RatioMap.of(Sweep(runs).table())
+    return RatioMap.of(Sweep(runs, NO_SUITE).table())
 
 
 def line_of(runs: pd.DataFrame) -> str:
-    sweep = Sweep(runs)
+    sweep = Sweep(runs, NO_SUITE)
     return headline_of(sweep, sweep.table()).answer
 
 

@@ -11,9 +11,10 @@ from experiments.analysis.comparison_table.frame import as_frame
 from experiments.analysis.estimates.cell import WARNED
 from experiments.analysis.estimates.estimate import AT_LEAST, AT_MOST
 from experiments.analysis.estimates.ratio import INCONCLUSIVE, TIE
+from experiments.analysis.last_suite import LastSuite
 from experiments.analysis.sweep import Sweep
-from experiments.schema import suite_order
-from experiments.storage import store
+from experiments.analysis.sweep_context import NO_SUITE
+from experiments.schema.suite_order import SuiteOrder
 from experiments.suite import Suite
 from tests.support.results.folders import write_results
 from tests.support.sweeps import below_peak, missed_peaks, speedup_by_hosts, sweep_of, without_noise
@@ -22,7 +23,7 @@ NAN = pytest.approx(math.nan, nan_ok=True)
 
 
 def table_of(runs: pd.DataFrame, *, by_load: bool = False) -> pd.DataFrame:
-    return as_frame(Sweep(without_noise(runs)).table(), by_load=by_load)
+    return as_frame(Sweep(without_noise(runs), NO_SUITE).table(), by_load=by_load)
 
 
 def test_a_row_is_compared_with_the_first_protocol_and_the_first_value() -> None:
@@ -42,17 +43,17 @@ def test_protocols_and_cases_have_the_order_of_their_suite(tmp_path: Path) -> No
     cases: dict[str, Any] = {"memory": {}, "ssd": {}, "cloud": {}}
     suite = Suite(name="synthetic", cases=cases, axes={"protocol": ["spaxos", "jpaxos"]})
     write_results(tmp_path, sweep_of(speedup_by_hosts, case=sorted(cases)), suite)
-    table = table_of(store.read_runs(tmp_path))
+    table = as_frame(Sweep.read(tmp_path).table())
     assert list(table["case"][::2]) == list(cases)
     assert list(table["vs_protocol"][:2]) == [NAN, 0.5]
 
 
 def test_the_cases_of_several_folders_keep_the_order_of_their_suites() -> None:
-    tables = []
-    for cases in (["ssd", "cloud"], ["memory", "disk"]):
-        tables.append(pd.DataFrame({"case": sorted(cases)}))
-        suite_order.remember(tables[-1], {"cases": {case: {} for case in cases}})
-    ordered = suite_order.in_order(suite_order.concatenated(tables), ["case"])
+    listed = ["ssd", "cloud"], ["memory", "disk"]
+    order = SuiteOrder.joined(
+        LastSuite.of({"cases": {case: {} for case in cases}}).order for cases in listed
+    )
+    ordered = order.sort(pd.DataFrame({"case": ["cloud", "ssd", "disk", "memory"]}), ["case"])
     assert list(ordered["case"]) == ["ssd", "cloud", "memory", "disk"]
 
 
@@ -108,7 +109,7 @@ def test_a_throughput_above_the_capacity_gives_way_to_another_peak(
 @pytest.mark.parametrize(("times", "direction"), [(1.2, "open"), (2.0, "better")])
 def test_one_noisy_run_each_shows_only_a_large_speedup(times: float, direction: str) -> None:
     runs = sweep_of().assign(throughput_rps=[1000.0, 1000.0 * times])
-    assert as_frame(Sweep(runs).table())["vs_protocol_direction"][1] == direction
+    assert as_frame(Sweep(runs, NO_SUITE).table())["vs_protocol_direction"][1] == direction
     assert table_of(runs)["vs_protocol_direction"][1] == "better", "a simulation has no noise"
 
 
@@ -144,7 +145,7 @@ def test_protocols_are_compared_only_with_equal_settings() -> None:
 
 def test_a_simulated_case_is_not_compared_with_one_on_ray() -> None:
     runs = sweep_of(speedup_by_hosts, case=["a", "b"]).assign(backend=["ray", "simulation"] * 2)
-    assert as_frame(Sweep(runs).table())["vs_first"].isna().all()
+    assert as_frame(Sweep(runs, NO_SUITE).table())["vs_first"].isna().all()
 
 
 def test_the_light_load_of_an_unfinished_curve_is_no_peak() -> None:

@@ -8,13 +8,15 @@ import pytest
 from dashboards.export.tables import result_table, to_latex, to_markdown
 from experiments.analysis import regressions
 from experiments.analysis.comparison_table.frame import as_frame
+from experiments.analysis.last_suite import LastSuite
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE, SweepContext
 from experiments.analysis.sweep_pair import SweepPair
-from experiments.schema import suite_order
 from experiments.text.headline import headline_of
 from tests.support.results.table_texts import printed, texts_of
 from tests.support.sweeps import (
     at_equal_load,
+    context_of,
     speedup_by_hosts,
     sweep_of,
     with_price,
@@ -26,52 +28,53 @@ def auto(medians_ms=with_price, **axes) -> pd.DataFrame:
     return at_equal_load(sweep_of(speedup_by_hosts, **axes), medians_ms)
 
 
-def answer(runs: pd.DataFrame) -> str:
-    sweep = Sweep(runs)
+def answer(runs: pd.DataFrame, context: SweepContext = NO_SUITE) -> str:
+    sweep = Sweep(runs, context)
     return headline_of(sweep, sweep.table()).answer
 
 
-def groups(runs: pd.DataFrame) -> dict[str, list[str]]:
+def groups(runs: pd.DataFrame, context: SweepContext = NO_SUITE) -> dict[str, list[str]]:
     return {
         name: [column.measure or column.role for column in columns]
-        for name, columns in texts_of(runs).groups
+        for name, columns in texts_of(runs, context=context).groups
     }
 
 
 def test_the_gain_is_at_the_peaks_and_the_price_at_the_reference_rate() -> None:
-    _, spaxos = as_frame(Sweep(auto()).table()).to_dict("records")
+    _, spaxos = as_frame(Sweep(auto(), NO_SUITE).table()).to_dict("records")
     assert (spaxos["throughput_rps"], spaxos["vs_protocol"]) == (600, 2)
     assert (spaxos["latency_at_arrival_rate_rps"], spaxos["latency_vs_protocol"]) == (100, 1.5)
 
 
 def test_the_first_rate_of_a_suite_is_the_reference() -> None:
-    runs = auto()
-    suite_order.remember(runs, {"axes": {"arrival_rate_rps": [250.0, 100.0]}})
-    assert as_frame(Sweep(runs).table())["latency_vs_protocol"][1] == 0.75
+    sweep = Sweep(auto(), context_of(axes={"arrival_rate_rps": [250.0, 100.0]}))
+    assert as_frame(sweep.table())["latency_vs_protocol"][1] == 0.75
 
 
 def test_a_stale_rate_that_only_some_protocols_have_is_not_the_reference() -> None:
     runs = auto(lambda protocol, **_: {100: 10.0} | ({20: 9.0} if protocol == "jpaxos" else {}))
-    assert list(as_frame(Sweep(runs).table())["latency_at_arrival_rate_rps"]) == [100, 100]
+    assert list(as_frame(Sweep(runs, NO_SUITE).table())["latency_at_arrival_rate_rps"]) == [
+        100,
+        100,
+    ]
 
 
 @pytest.mark.parametrize(("recorded_rps", "rate_rps"), [(0, 20), (140, 140), (7, 20)])
 def test_the_record_picks_the_reference_in_a_reused_folder(recorded_rps, rate_rps) -> None:
     runs = auto(lambda **_: dict.fromkeys([20, 100, 140, 250], 10.0))
-    suite_order.remember(runs, {"load": "auto"}, recorded_rps)
-    assert set(as_frame(Sweep(runs).table())["latency_at_arrival_rate_rps"]) == {rate_rps}
+    sweep = Sweep(runs, SweepContext(LastSuite.of({"load": "auto"}), recorded_rps))
+    assert set(as_frame(sweep.table())["latency_at_arrival_rate_rps"]) == {rate_rps}
 
 
 @pytest.mark.parametrize("finished", ["peak_role == 'at'", "peak_role == 'rate'"])
 def test_an_unfinished_sweep_gets_no_advice_about_its_load(finished: str) -> None:
-    runs = auto().query(finished)
-    suite_order.remember(runs, {"load": "auto"})
-    changes = {key for each in texts_of(runs).caveats if each.fix for key in each.fix.change}
+    caveats = texts_of(auto().query(finished), context=context_of(load="auto")).caveats
+    changes = {key for each in caveats if each.fix for key in each.fix.change}
     assert not changes & {"load", "arrival_rate_rps"}
 
 
 def test_the_latency_at_a_peak_is_in_no_row() -> None:
-    by_load = as_frame(Sweep(auto()).table(), by_load=True)
+    by_load = as_frame(Sweep(auto(), NO_SUITE).table(), by_load=True)
     assert list(by_load["latency_ms_p50"].isna()) == list(by_load["arrival_rate_rps"] == 0)
 
 
@@ -99,7 +102,7 @@ def test_a_terminal_has_each_group_above_its_columns(width: int) -> None:
 
 
 def test_a_paper_has_the_same_groups() -> None:
-    table = result_table(Sweep(auto()).table())
+    table = result_table(Sweep(auto(), NO_SUITE).table())
     assert list(dict.fromkeys(group for group, _ in table)) == [
         "",
         "At the peak",
@@ -137,7 +140,7 @@ def test_equal_client_counts_are_not_a_price() -> None:
 @pytest.mark.parametrize(("rate_rps", "ratio"), [(100, 2.0), (50, math.nan)])
 def test_a_baseline_has_latency_ratios_only_at_equal_rates(rate_rps: float, ratio: float) -> None:
     before, after = auto(lambda **_: {100: 10.0}), auto(lambda **_: {rate_rps: 20.0})
-    table = as_frame(SweepPair.of(Sweep(before), Sweep(after)).sweep.table())
+    table = as_frame(SweepPair.of(Sweep(before, NO_SUITE), Sweep(after, NO_SUITE)).sweep.table())
     current = table[table["folder"] == "B"]
     assert list(current["vs_first"]) == [1, 1]
     assert list(current["latency_vs_first"]) == pytest.approx([ratio] * 2, nan_ok=True)
@@ -148,7 +151,7 @@ def test_a_baseline_has_latency_ratios_only_at_equal_rates(rate_rps: float, rati
 def test_a_regression_is_found_at_a_rate_that_both_sweeps_have(reference_rps, shared_rps) -> None:
     before = auto(lambda **_: {100: 10.0, 250: 10.0}).assign(tuned="clients duration_s")
     after = auto(lambda **_: {reference_rps: 30.0, 250: 30.0}).assign(tuned="clients duration_s")
-    points = regressions.compare(before, after)
+    points = regressions.compare(Sweep(before, NO_SUITE), Sweep(after, NO_SUITE))
     assert set(points.loc[points["verdict"] == "worse", "arrival_rate_rps"]) == {shared_rps}
 
 
@@ -158,14 +161,14 @@ def test_a_lower_load_that_beats_the_search_is_the_peak() -> None:
         return {"throughput_rps": rate_rps, "peak_role": role, "tuned": "clients"}
 
     runs = without_noise(sweep_of(searched, protocol=["spaxos"], clients=[200, 720]))
-    assert list(as_frame(Sweep(runs).table())["throughput_rps"]) == [1181]
+    assert list(as_frame(Sweep(runs, NO_SUITE).table())["throughput_rps"]) == [1181]
 
 
 @pytest.mark.parametrize(("throughput_rps", "marks"), [(1070.0, "≥"), (1200.0, "")])
 def test_a_search_that_given_clients_cap_is_a_lower_bound(throughput_rps, marks) -> None:
     found = {"tuned": "window", "peak_role": "at", "capacity_rps": 1230.0}
     runs = without_noise(sweep_of(lambda **_: found | {"throughput_rps": throughput_rps}))
-    assert set(as_frame(Sweep(runs).table())["throughput_rps_marks"]) == {marks}
+    assert set(as_frame(Sweep(runs, NO_SUITE).table())["throughput_rps_marks"]) == {marks}
 
 
 def test_one_saturating_client_count_offers_an_equal_load() -> None:
@@ -184,31 +187,29 @@ MESSAGES = "messages_per_request"
 def with_messages(runs: pd.DataFrame) -> pd.DataFrame:
     """Give S-Paxos half the messages of JPaxos at the peaks, and twice as many below them."""
     of_spaxos = runs["peak_role"].map({"at": 5.0, "rate": 20.0})
-    runs = runs.assign(**{MESSAGES: of_spaxos.where(runs["protocol"] == "spaxos", 10.0)})
-    suite_order.remember(runs, {"measure": MESSAGES})
-    return runs
+    return runs.assign(**{MESSAGES: of_spaxos.where(runs["protocol"] == "spaxos", 10.0)})
 
 
 def test_a_cost_is_compared_at_the_reference_rate_and_every_table_names_it() -> None:
-    runs = with_messages(auto())
-    table = Sweep(runs).table()
+    runs, context = with_messages(auto()), context_of(measure=MESSAGES)
+    table = Sweep(runs, context).table()
     assert as_frame(table)["vs_protocol"][1] == 2
-    assert groups(runs)["At 100 requests/s"][:2] == [MESSAGES, "ratio"]
+    assert groups(runs, context)["At 100 requests/s"][:2] == [MESSAGES, "ratio"]
     assert {group for group, title in result_table(table) if "Message" in title} == {
         "At 100 requests/s"
     }
-    assert "100 requests/s" in answer(runs)
+    assert "100 requests/s" in answer(runs, context)
 
 
 def test_a_cost_without_a_reference_rate_is_said_to_be_at_the_peaks() -> None:
-    runs = with_messages(auto().query("peak_role == 'at'"))
-    assert as_frame(Sweep(runs).table())["vs_protocol"][1] == 0.5
-    assert "highest throughput" in answer(runs)
+    runs, context = with_messages(auto().query("peak_role == 'at'")), context_of(measure=MESSAGES)
+    assert as_frame(Sweep(runs, context).table())["vs_protocol"][1] == 0.5
+    assert "highest throughput" in answer(runs, context)
 
 
 def test_the_latencies_at_two_searched_peaks_have_no_ratio() -> None:
     peaks = auto().query("peak_role == 'at'").assign(clients=[27, 52])
-    assert as_frame(Sweep(peaks).table())["latency_vs_protocol"].isna().all()
+    assert as_frame(Sweep(peaks, NO_SUITE).table())["latency_vs_protocol"].isna().all()
 
 
 @pytest.mark.parametrize("rates", [{100: 10.0}, {}])
@@ -217,7 +218,7 @@ def test_a_searched_peak_is_judged_by_its_throughput_alone(rates: dict[float, fl
     after = before.copy()
     after.loc[after["peak_role"] == "at", ["throughput_rps", "latency_ms_p99"]] *= 2
     after.loc[after["peak_role"] == "rate", "latency_ms_p99"] /= 2
-    points = regressions.compare(before, after)
+    points = regressions.compare(Sweep(before, NO_SUITE), Sweep(after, NO_SUITE))
     assert list(points["verdict"]) == ["better"] * (1 + len(rates))
     assert points["latency_ms_p99_change"].dropna().tolist() == [-0.5] * len(rates)
     assert points["throughput_rps_change"].dropna().tolist() == [1]
@@ -226,4 +227,5 @@ def test_a_searched_peak_is_judged_by_its_throughput_alone(rates: dict[float, fl
 @pytest.mark.parametrize(("rate_rps", "unshared_rps"), [(100, None), (50, 100)])
 def test_a_comparison_knows_the_rate_that_b_lacks(rate_rps, unshared_rps) -> None:
     before, after = auto(lambda **_: {100: 10.0}), auto(lambda **_: {rate_rps: 10.0})
-    assert regressions.unshared_reference_rate_rps(before, after) == unshared_rps
+    sides = Sweep(before, NO_SUITE), Sweep(after, NO_SUITE)
+    assert regressions.unshared_reference_rate_rps(*sides) == unshared_rps

@@ -31,16 +31,18 @@ def test_the_answer_leads_with_the_limit_and_its_ratio() -> None:
 
 def test_no_table_calls_the_rate_a_peak() -> None:
     sweep = within(30)
-    for text in printed(sweep.runs, 80), to_markdown(result_table(sweep.table())):
+    for text in printed(sweep.runs, 80, sweep.context), to_markdown(result_table(sweep.table())):
         assert "30 ms" in text
         assert "peak" not in text
 
 
 def test_the_figures_have_the_rates_the_limit_and_the_peaks() -> None:
-    points = within(30).points
-    bars = headline.throughput(None, points).select_traces({"type": "bar"})
+    sweep = within(30)
+    bars = headline.throughput(None, sweep.points, context=sweep.context).select_traces(
+        {"type": "bar"}
+    )
     assert [y for bar in bars for y in bar.y] == [200, 500]
-    curve = headline.latency(points)
+    curve = headline.latency(sweep.points, context=sweep.context)
     assert [line.y for line in curve.select_traces({"meta": "limit"})] == [(30, 30)]
     assert [line.x[0] for line in curve.select_traces({"meta": "peak"})] == [300, 600]
 
@@ -50,7 +52,9 @@ def test_the_rates_along_a_setting_form_one_line_per_protocol() -> None:
         return {50: 10.0, throughput_rps / 2: 20.0, 0.51 * throughput_rps: 40.0}
 
     sweep = within(30, at_equal_load(sweep_of(speedup_by_hosts, replicas=[3, 5]), medians_ms))
-    lines = headline.throughput(None, sweep.points).select_traces(lambda line: line.x == (3, 5))
+    lines = headline.throughput(None, sweep.points, context=sweep.context).select_traces(
+        lambda line: line.x == (3, 5)
+    )
     assert [line.name for line in lines] == ["JPaxos", "S-Paxos"]
 
 
@@ -79,16 +83,19 @@ def test_flat_curves_near_the_limit_are_inconclusive() -> None:
 
 @pytest.mark.parametrize(("slow_from_rps", "rate_rps"), [(271, 270), (1, 0)])
 def test_compare_fails_if_the_rate_within_the_limit_falls(slow_from_rps, rate_rps) -> None:
-    before, after = within(30).runs, within(30).runs
-    assert Comparison.of(before, after, 5)
+    before, after = within(30), curves()
+    assert Comparison.of(before, within(30, after), 5)
     is_slow = (after["protocol"] == "spaxos") & (after["arrival_rate_rps"] >= slow_from_rps)
     after.loc[is_slow, "latency_ms_p99"] = 300.0
-    worse = Comparison.of(before, after, 5).regressions.query("compared == 'throughput_rps'")
+    worse = Comparison.of(before, within(30, after), 5).regressions.query(
+        "compared == 'throughput_rps'"
+    )
     assert worse[["throughput_rps_a", "throughput_rps_b"]].to_numpy().tolist() == [[500, rate_rps]]
 
 
 def test_the_figure_of_tune_leaves_out_the_peaks_like_its_table() -> None:
-    figure = tuning.best_settings(within(0).points, p99_ms_max=1000)
+    sweep = within(0)
+    figure = tuning.best_settings(sweep.points, p99_ms_max=1000, context=sweep.context)
     assert max(y for trace in figure.data for y in trace.y if y) == 520
 
 

@@ -8,6 +8,7 @@ from experiments.analysis.comparison_table.frame import as_frame
 from experiments.analysis.curves.light_load import is_busy
 from experiments.analysis.estimates.cell import WARNED
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.text.headline import headline_of
 from experiments.text.text_table import text_table_of
 from tests.support.sweeps import at_equal_load, speedup_by_hosts, sweep_of, with_price
@@ -42,7 +43,7 @@ def with_busy_baseline(where: str, **axes) -> pd.DataFrame:
 
 @pytest.mark.parametrize("is_marked", [False, True])
 def test_the_price_has_the_mark_in_every_output(*, is_marked: bool) -> None:
-    sweep = Sweep(with_busy_baseline(f"replicas == {3 if is_marked else 5}"))
+    sweep = Sweep(with_busy_baseline(f"replicas == {3 if is_marked else 5}"), NO_SUITE)
     table = sweep.table()
     _, spaxos = as_frame(table).to_dict("records")
     assert (WARNED in spaxos["latency_vs_protocol_marks"]) == is_marked
@@ -54,7 +55,7 @@ def test_the_price_has_the_mark_in_every_output(*, is_marked: bool) -> None:
 
 def test_the_map_marks_only_the_busy_cell() -> None:
     axes = {"replicas": [3, 5], "request_bytes": [100, 1000]}
-    sweep = Sweep(with_busy_baseline("replicas == 5 and request_bytes == 1000", **axes))
+    sweep = Sweep(with_busy_baseline("replicas == 5 and request_bytes == 1000", **axes), NO_SUITE)
     figure = price_map(sweep.points)
     texts = [text for trace in figure.data if "text" in trace for text in trace.text or ()]
     assert sum(WARNED in str(text) for text in texts) == 1

@@ -1,6 +1,7 @@
 """A finished result can be read at its peaks, within any p99 limit, or at any rate."""
 
 import math
+from functools import partial
 
 import pandas as pd
 import pytest
@@ -14,6 +15,7 @@ from experiments.analysis.comparison_table.point_roles import nearest_runs
 from experiments.analysis.curves.operating_point import OperatingPoint
 from experiments.analysis.regressions import Comparison
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.analysis.sweep_pair import Side, SweepPair
 from experiments.errors import InputError
 from experiments.text.headline import headline_of
@@ -68,8 +70,9 @@ def test_a_limit_above_the_whole_curve_gives_a_lower_bound() -> None:
 
 @pytest.mark.parametrize(("rate_rps", "marks"), [(270, ["", ""]), (200, ["", "~"])])
 def test_a_rate_compares_the_p99_and_marks_only_what_is_interpolated(rate_rps, marks) -> None:
-    frame = frame_at(OperatingPoint(rate_rps=rate_rps))
-    assert frame.attrs["measure"] == "latency_ms_p99"
+    table = within(0).at(OperatingPoint(rate_rps=rate_rps)).table()
+    assert table.question.measure == "latency_ms_p99"
+    frame = as_frame(table)
     assert list(frame["latency_at_arrival_rate_rps"]) == [rate_rps] * 2
     assert list(frame["latency_ms_p99_marks"]) == marks
 
@@ -102,12 +105,14 @@ def test_a_single_curve_is_answered_by_its_value(chosen, expected) -> None:
 @pytest.mark.parametrize("chosen", [LIMIT, RATE])
 def test_every_output_marks_an_interpolated_value(chosen: OperatingPoint) -> None:
     sweep = within(0).at(chosen)
-    bars = headline.latency_at_rate if chosen.rate_rps else lambda p: headline.throughput(None, p)
+    draw = headline.latency_at_rate if chosen.rate_rps else partial(headline.throughput, None)
+    bars = draw(sweep.points, context=sweep.context)
+    lines = headline.latency(sweep.points, context=sweep.context)
     assert line_of(sweep).count("about") == 3
     assert to_markdown(result_table(sweep.table())).count("~") >= 3
     assert latex_with_notes(sweep, sweep.table()).count(r"\sim") >= 3
-    assert list(figure_to_table(bars(sweep.points).to_dict())["marks"]) == ["~", "~"]
-    assert any(headline.latency(sweep.points).select_traces({"meta": "interpolated"}))
+    assert list(figure_to_table(bars.to_dict())["marks"]) == ["~", "~"]
+    assert any(lines.select_traces({"meta": "interpolated"}))
 
 
 @pytest.mark.parametrize("chosen", [OperatingPoint(20), RATE])
@@ -115,8 +120,9 @@ def test_readings_along_a_setting_form_one_marked_line_per_protocol(chosen) -> N
     runs = at_equal_load(
         sweep_of(speedup_by_hosts, replicas=[3, 5]).assign(throughput_rps=600.0), with_price
     )
-    points = within(0, runs).at(chosen).points
-    figure = headline.latency(points) if chosen.rate_rps else headline.throughput(None, points)
+    sweep = within(0, runs).at(chosen)
+    draw = headline.latency if chosen.rate_rps else partial(headline.throughput, None)
+    figure = draw(sweep.points, context=sweep.context)
     lines = figure.select_traces(lambda line: line.x == (3, 5) and line.meta == ("~", "~"))
     assert [line.name for line in lines] == ["JPaxos", "S-Paxos"]
 
@@ -129,7 +135,8 @@ def test_a_difference_of_interpolated_latencies_is_marked() -> None:
 
 
 def test_with_a_limit_the_p99_is_solid_and_the_limit_has_room() -> None:
-    figure = headline.latency(within(0).at(OperatingPoint(100)).points)
+    sweep = within(0).at(OperatingPoint(100))
+    figure = headline.latency(sweep.points, context=sweep.context)
     solid = next(figure.select_traces(lambda line: line.name == "JPaxos" and line.x[0]))
     assert solid.y == pytest.approx([12, 28.8, 31.2, 60])
     assert figure.layout.yaxis.range[1] > 125
@@ -141,11 +148,14 @@ def test_the_cards_get_the_nearest_measured_runs(chosen, rates_rps) -> None:
 
 
 def test_no_interpolated_value_decides_compare_or_tune() -> None:
-    before, after = within(25).runs, within(25).runs
+    before, after = within(25), curves()
     after.loc[after["arrival_rate_rps"] == 200, "latency_ms_p99"] = 300.0  # Moves the crossing.
-    points = Comparison.of(before, after, 5).points.query("compared == 'throughput_rps'")
+    points = Comparison.of(before, within(25, after), 5).points.query(
+        "compared == 'throughput_rps'"
+    )
     assert list(points["throughput_rps_a"]) == list(points["throughput_rps_b"])
-    candidates = tuning_candidates(within(0).at(LIMIT).points)
+    sweep = within(0).at(LIMIT)
+    candidates = tuning_candidates(sweep.points, sweep.context.suite)
     assert set(candidates["throughput_rps"]) <= set(curves()["arrival_rate_rps"])
 
 
@@ -166,7 +176,7 @@ def test_a_bad_operating_point_is_refused_by_its_name(given) -> None:
 
 def test_a_sweep_without_curves_has_no_other_operating_point() -> None:
     with pytest.raises(InputError, match=r"rate_rps.*auto"):
-        Sweep(sweep_of()).at(RATE)
+        Sweep(sweep_of(), NO_SUITE).at(RATE)
 
 
 @pytest.mark.parametrize("limit_ms", [12.5, 18.5, 25.0])

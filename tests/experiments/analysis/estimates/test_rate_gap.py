@@ -9,6 +9,7 @@ from experiments.analysis.comparison_table.frame import as_frame
 from experiments.analysis.comparison_table.marks import tagged_warnings
 from experiments.analysis.estimates.rate_gap import rate_gaps
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.text.headline import headline_of
 from tests.support.results.table_texts import texts_of
 from tests.support.sweeps import at_equal_load, speedup_by_hosts, sweep_of
@@ -30,7 +31,7 @@ def with_jpaxos_at(throughput_rps: float) -> pd.DataFrame:
 )
 def test_only_the_peaks_are_compared_and_a_caveat_says_why(throughput_rps, rule) -> None:
     runs = with_jpaxos_at(throughput_rps)
-    sweep = Sweep(runs)
+    sweep = Sweep(runs, NO_SUITE)
     table = as_frame(sweep.table(measure="bytes_per_request"))
     assert table[["vs_protocol", "latency_vs_protocol"]].isna().all(axis=None)
     assert table["throughput_vs_protocol"][1] == 2
@@ -40,11 +41,12 @@ def test_only_the_peaks_are_compared_and_a_caveat_says_why(throughput_rps, rule)
 
 def test_the_mark_of_a_lower_bound_does_not_hide_the_backlog() -> None:
     runs = with_jpaxos_at(313.0).assign(lower_bound_percentile=50.0)
-    assert "draining-backlog" in tagged_warnings(Sweep(runs).table())
+    assert "draining-backlog" in tagged_warnings(Sweep(runs, NO_SUITE).table())
 
 
 def test_a_backlog_in_the_baseline_is_no_improvement() -> None:
-    points = regressions.compare(with_jpaxos_at(313.0), with_jpaxos_at(100.0))
+    before, after = (Sweep(with_jpaxos_at(rate), NO_SUITE) for rate in (313.0, 100.0))
+    points = regressions.compare(before, after)
     (point,) = points.query("protocol == 'jpaxos' and arrival_rate_rps > 0").to_dict("records")
     assert point["verdict"] == "unclear"
     assert np.isnan(point["latency_ms_p99_change"])

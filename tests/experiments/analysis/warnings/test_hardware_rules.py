@@ -6,6 +6,7 @@ from typing import Any
 import pandas as pd
 import pytest
 
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.analysis.warnings.result_checks import check_results
 from experiments.schema.rows import Run
 from tests.support.facts import numbers
@@ -21,7 +22,7 @@ ONE_MACHINE = {"machines": 1.0, "nodes": 1, "own_node": 0.0}
 def warned(rule: str, run: Run | None = None, **columns: Any) -> list[str]:
     """Return the numbers in a rule's warning about a run; none if it has no such warning."""
     runs = FAULTLESS.iloc[:1] if run is None else pd.DataFrame([run])
-    found = check_results(runs.assign(**columns))
+    found = check_results(runs.assign(**columns), NO_SUITE)
     return numbers(" ".join(found.loc[found["rule"] == rule, "words"]))
 
 

@@ -7,6 +7,7 @@ from pathlib import Path
 import pandas as pd
 import pytest
 
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.analysis.warnings import templates
 from experiments.analysis.warnings.result_checks import (
     COLUMNS,
@@ -35,7 +36,7 @@ OPEN = SINGLE.assign(arrival_rate_rps=10_000.0, throughput_rps=10_000.0)
 
 def rules(runs: pd.DataFrame, percentile: str = PERCENTILE) -> dict[str, str]:
     """Return the warnings about the first run, by rule."""
-    found = at_percentile(check_results(runs), percentile)
+    found = at_percentile(check_results(runs, NO_SUITE), percentile)
     of_first = found[found["run_id"] == runs["run_id"].iloc[0]]
     return dict(zip(of_first["rule"], of_first["words"], strict=True))
 
@@ -48,7 +49,7 @@ def judged(runs: pd.DataFrame = FAULTLESS, **columns: object) -> pd.DataFrame:
 
 
 def test_valid_results_have_no_warnings() -> None:
-    found = check_results(FAULTLESS)
+    found = check_results(FAULTLESS, NO_SUITE)
     assert found.empty
     assert tuple(found.columns) == COLUMNS
 
@@ -91,13 +92,13 @@ def test_a_rule_applies_to_certain_columns_or_to_all(
 
 def test_warnings_can_be_joined_with_runs_even_if_there_are_none() -> None:
     for runs in (FAULTLESS, FAULTLESS.assign(warmup_s=0.0)):
-        found = check_results(runs).merge(runs, on="run_id")
+        found = check_results(runs, NO_SUITE).merge(runs, on="run_id")
         assert len(found) in {0, len(runs)}
 
 
 def test_warnings_are_grouped_by_rule_worst_first() -> None:
     cold = runs_of(("jpaxos",), clients=(1, 100)).assign(duration_s=5.0, warmup_s=0.0)
-    warnings = check_results(failed(cold, 0, outcome="no quorum", safety=""))
+    warnings = check_results(failed(cold, 0, outcome="no quorum", safety=""), NO_SUITE)
     summed = group_by_rule(at_percentile(warnings))
     assert [(each.name, each.runs) for each in summed] == [
         ("invalid-run", 1),
@@ -113,7 +114,7 @@ def test_warnings_are_grouped_by_rule_worst_first() -> None:
 
 def together(runs: pd.DataFrame, rule: str) -> list[str]:
     """Return the numbers in the warning of a rule about all runs."""
-    found = group_by_rule(at_percentile(check_results(runs)))
+    found = group_by_rule(at_percentile(check_results(runs, NO_SUITE)))
     return numbers(next(each.message for each in found if each.name == rule))
 
 
@@ -127,7 +128,7 @@ def test_too_few_repeats_are_counted_by_point() -> None:
 
 
 def test_warnings_can_be_stored_and_grouped_again(tmp_path: Path) -> None:
-    check_results(FAULTLESS.assign(warmup_s=0.0)).to_parquet(tmp_path / "warnings")
+    check_results(FAULTLESS.assign(warmup_s=0.0), NO_SUITE).to_parquet(tmp_path / "warnings")
     (summary,) = group_by_rule(pd.read_parquet(tmp_path / "warnings"))
     assert (summary.name, summary.runs, numbers(summary.message)) == ("no-warmup", 12, ["0"])
 
@@ -139,7 +140,7 @@ def test_a_failed_run_is_an_error_and_nothing_else() -> None:
     runs = failed(SINGLE, 0, outcome="no quorum", safety="").assign(warmup_s=0.0)
     assert [*rules(runs)] == ["invalid-run"]
     assert "no quorum" in rules(runs)["invalid-run"]
-    assert set(check_results(runs)["severity"]) == {"error"}
+    assert set(check_results(runs, NO_SUITE)["severity"]) == {"error"}
 
 
 def test_an_unsafe_run_is_an_error_that_the_same_command_does_not_repeat() -> None:
@@ -265,7 +266,7 @@ def test_lag_is_reported_if_it_distorts_the_latency_of_modelled_hosts() -> None:
 def test_different_frame_settings_are_reported_for_every_run() -> None:
     mixed = FAULTLESS.copy()
     mixed.loc[mixed["protocol"] == "jpaxos", "requests_per_frame_max"] = 1
-    found = check_results(mixed)
+    found = check_results(mixed, NO_SUITE)
     reported = found[found["rule"] == "mixed-frames"]
     assert sorted(reported["run_id"]) == sorted(mixed["run_id"])
     (words,) = set(reported["words"])
@@ -275,7 +276,7 @@ def test_different_frame_settings_are_reported_for_every_run() -> None:
 def test_hosts_that_share_nodes_of_a_cluster_are_reported() -> None:
     """On one machine, all hosts share a node."""
     assert numbers(rules(FAULTLESS.assign(nodes=2))["shared-nodes"]) == ["3", "2"]
-    assert check_results(FAULTLESS.assign(nodes=1)).empty
+    assert check_results(FAULTLESS.assign(nodes=1), NO_SUITE).empty
 
 
 @pytest.mark.parametrize("rule", ["mixed-placement", "shared-nodes"])
@@ -295,7 +296,9 @@ def test_runs_on_fewer_nodes_than_others_are_reported() -> None:
     # A suite may sweep the number of hosts. Simulated and failed runs have no nodes.
     other = mixed.assign(replicas=mixed["replicas"].where(mixed["nodes"] == 3, 5))
     assert "mixed-placement" not in rules(other)
-    assert check_results(mixed.assign(nodes=mixed["nodes"].where(mixed["nodes"] == 3, 0))).empty
+    assert check_results(
+        mixed.assign(nodes=mixed["nodes"].where(mixed["nodes"] == 3, 0)), NO_SUITE
+    ).empty
 
 
 # --- The load -----------------------------------------------------------------------------------
@@ -335,7 +338,7 @@ def test_requests_that_a_fault_keeps_waiting_are_reported_and_not_taken_for_over
 
 def test_unanswered_requests_without_a_fault_need_a_longer_cool_down() -> None:
     late = OPEN.assign(unanswered=200.0, lower_bound_percentile=99.0, latency_ms_p999=400.0)
-    found = at_percentile(check_results(late))
+    found = at_percentile(check_results(late, NO_SUITE))
     (summary,) = group_by_rule(found[found["rule"] == "unanswered-requests"])
     assert summary.fix.change == {"cooldown_s": 0.8}
 
@@ -447,14 +450,16 @@ def test_runs_without_ordering_are_client_bound_only_if_their_host_is_idle(
 
 def test_only_the_point_with_the_most_clients_can_be_client_bound() -> None:
     runs = runs_of(("jpaxos",), clients=(1, 100)).assign(duration_s=5.0)
-    reported = check_results(runs).query("rule == 'client-bound'").merge(runs, on="run_id")
+    reported = (
+        check_results(runs, NO_SUITE).query("rule == 'client-bound'").merge(runs, on="run_id")
+    )
     assert set(reported["clients"]) == {100}
 
 
 def test_more_clients_are_not_advised_if_twice_as_many_have_gained_nothing() -> None:
     runs = judged(runs_of(("jpaxos",), clients=(50, 100)).assign(duration_s=5.0))
     for rate, is_advised in ((10.0 * runs["clients"], True), (1000.0, False)):
-        found = check_results(runs.assign(throughput_rps=rate))
+        found = check_results(runs.assign(throughput_rps=rate), NO_SUITE)
         assert ("client-bound" in {*found["rule"]}) == is_advised
 
 
@@ -479,7 +484,7 @@ def test_windows_and_batches_are_reported_only_for_the_most_clients(
     evidence: dict[str, float],
 ) -> None:
     runs = judged(FAULTLESS, **evidence)
-    assert set(check_results(runs).merge(runs, on="run_id")["clients"]) == {16_000}
+    assert set(check_results(runs, NO_SUITE).merge(runs, on="run_id")["clients"]) == {16_000}
 
 
 @pytest.mark.sampled(every=5)

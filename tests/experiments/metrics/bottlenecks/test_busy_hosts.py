@@ -2,6 +2,7 @@
 
 import pytest
 
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.analysis.warnings.result_checks import check_results
 from experiments.schema.bottleneck_names import describe_bottleneck
 from experiments.schema.rows import runs_in
@@ -16,7 +17,7 @@ def test_busy_hosts_at_their_capacity_are_at_their_peak(
     runs = sweep_of(speedup_by_hosts).assign(capacity_rps=[302.0, 600.0], egress_mbit_s=10.0)
     runs = with_detected_bottlenecks(runs.assign(busiest_share=[busiest_share, 1.0]))
     assert (runs["limited_by"].iloc[0] != "clients") == is_peak
-    assert ("client-bound" in set(check_results(runs)["rule"])) != is_peak
+    assert ("client-bound" in set(check_results(runs, NO_SUITE)["rule"])) != is_peak
 
 
 @pytest.mark.parametrize(("completed", "is_open"), [(60, True), (6000, False)])
@@ -28,7 +29,7 @@ def test_a_busy_run_of_few_batches_has_no_known_bottleneck(completed: int, is_op
         runs.assign(busiest_share=0.8, in_flight=30.0, completed=completed)
     )
     assert set(runs["limited_by"]) == {"undetermined" if is_open else "clients"}
-    assert ("undetermined-limit" in set(check_results(runs)["rule"])) == is_open
+    assert ("undetermined-limit" in set(check_results(runs, NO_SUITE)["rule"])) == is_open
 
 
 def test_an_offered_rate_near_saturation_also_names_the_busiest_resource() -> None:

@@ -12,6 +12,7 @@ from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.analysis.estimates.ratio import Verdict
 from experiments.analysis.estimates.speedups import best_of
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.analysis.warnings.result_checks import check_results
 from experiments.schema.bottleneck import Bottleneck, Cause
 from experiments.schema.rows import points_in, runs_in
@@ -42,7 +43,7 @@ def test_on_equal_hosts_a_saturated_link_is_the_bottleneck_whatever_the_lag(
     runs = saturated(link, lag_share)
     limit = with_bottleneck(runs)
     assert (limit.name, limit.bound) == (link, bound)
-    assert ("not-sustainable" in set(check_results(runs)["rule"])) == (bound == "at most")
+    assert ("not-sustainable" in set(check_results(runs, NO_SUITE)["rule"])) == (bound == "at most")
 
 
 def test_a_small_lag_does_not_turn_an_offered_rate_into_a_peak() -> None:

@@ -4,6 +4,7 @@ import pytest
 
 import paxoscope
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import SweepContext
 from experiments.analysis.warnings.result_checks import group_by_rule
 from experiments.runner.planning.windows import with_planned_windows
 from experiments.schema.bottleneck import Bottleneck
@@ -33,7 +34,9 @@ def test_a_small_pool_is_the_bottleneck_and_its_fix_removes_the_overload(tmp_pat
     (run,) = starved.runs.to_dict("records")
     assert Bottleneck.of(run).is_pool
     (warning,) = (
-        each for each in group_by_rule(Sweep(starved.runs).warnings) if "clients" in each.fix.change
+        each
+        for each in group_by_rule(Sweep(starved.runs, SweepContext.read(starved.folder)).warnings)
+        if "clients" in each.fix.change
     )
     assert "offered-rate-missed" not in set(starved.warnings["rule"])
     fixed = paxoscope.run(suite, out=tmp_path / "fixed", **warning.fix.change)

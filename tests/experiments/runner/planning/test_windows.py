@@ -78,7 +78,7 @@ def test_runs_store_their_windows_and_form_one_curve(tmp_path: Path) -> None:
     assert (runs["window"]["jpaxos", 1], runs["window"]["jpaxos", 16]) == (2, 16)
     assert not missing_runs(suite, tmp_path)
 
-    sweep = Sweep(store.read_runs(tmp_path), tmp_path)
+    sweep = Sweep.read(tmp_path)
     assert sweep.table().question.subjects == ["clients"]
 
 

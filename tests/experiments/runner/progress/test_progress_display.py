@@ -6,6 +6,8 @@ from contextlib import contextmanager
 
 from rich.table import Table
 
+from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.analysis.warnings.result_checks import check_results
 from experiments.runner.progress.progress_display import ProgressDisplay
 from experiments.runner.progress.state import CommandProgress
@@ -66,8 +68,8 @@ def test_hosts_without_a_modelled_cpu_show_no_number_for_it() -> None:
 
 def test_each_warning_has_its_reason_the_number_of_runs_and_advice() -> None:
     runs = failed(runs_of(clients=(16_000,)), 0, outcome="no [bold]quorum", safety="")
-    warnings = check_results(runs.assign(duration_s=5.0, warmup_s=0.0))
-    lines = _rendered(warnings_table("Warnings", warnings, runs)).splitlines()
+    warnings = check_results(runs.assign(duration_s=5.0, warmup_s=0.0), NO_SUITE)
+    lines = _rendered(warnings_table("Warnings", warnings, Sweep(runs, NO_SUITE))).splitlines()
     assert lines[0].strip() == "Warnings"
     text = " ".join(" ".join(lines).split())
     for fact in ("error invalid-run: ", "no [bold]quorum", "0 s", "5 runs", "--set warmup_s="):

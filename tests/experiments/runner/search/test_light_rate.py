@@ -10,6 +10,8 @@ import paxoscope
 from experiments.analysis import regressions
 from experiments.analysis.curves.light_load import is_busy
 from experiments.analysis.reference_rate import reference_order
+from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import SweepContext
 from experiments.metrics.run_result import RunResult
 from experiments.runner.planning.windows import unbatched_capacity_rps
 from experiments.runner.search.light_rate import unbatched_share
@@ -123,7 +125,7 @@ def test_a_probe_below_the_reference_rate_does_not_replace_it(hosts) -> None:
     hosts.run(protocol="jpaxos", p99_limit_ms=1)
     runs = store.read_runs(hosts.folder)
     assert 0 < runs.query("peak_role == 'rate'")["arrival_rate_rps"].min() < 2000
-    assert reference_order(runs)[0] == 2000
+    assert reference_order(runs, SweepContext.read(hosts.folder))[0] == 2000
 
 
 def test_the_rate_that_a_suite_prefers_holds_up_to_half_the_peak(hosts) -> None:
@@ -192,10 +194,10 @@ def test_a_latency_regression_against_a_baseline_of_1_1_fails(tmp_path: Path) ->
     settings = {"backend": "simulation", "profile": "ethernet-10mbit", "request_bytes": 6000}
     settings |= {"slow_hosts": "leader link 120%", "protocol": "jpaxos", "load": "auto"}
     results = paxoscope.run(out=tmp_path / "b", network_delay_ms=10, **settings)
-    assert reference_order(results.runs)[0] < 50
+    assert reference_order(results.runs, SweepContext.read(results.folder))[0] < 50
     compared = invoke("compare", str(baseline), str(results.folder))
     assert compared.exit_code == 1
-    points = regressions.compare(store.read_runs(baseline), results.runs)
+    points = regressions.compare(Sweep.read(baseline), Sweep.read(results.folder))
     worse = points[points["verdict"] == "worse"]
     assert list(worse["arrival_rate_rps"]) == [75], "the lowest rate that both have measured"
     assert list(worse["latency_ms_p99_verdict"]) == ["worse"]

@@ -10,6 +10,7 @@ from hypothesis import strategies as st
 import paxoscope
 from experiments.analysis.estimates.estimate import AT_LEAST
 from experiments.analysis.sweep import Sweep
+from experiments.analysis.sweep_context import SweepContext
 from experiments.analysis.warnings.result_checks import group_by_rule
 from experiments.runner.search.peak_search import PeakPlan
 from experiments.runner.search.trials import best_trial
@@ -43,7 +44,7 @@ def run(folder: Path, **chosen: object):
 
 def advised(results) -> list[str]:
     """Return the options that the first warning about a peak advises."""
-    sweep = Sweep(results.runs, results.folder)
+    sweep = Sweep(results.runs, SweepContext.read(results.folder), results.folder)
     summaries = group_by_rule(sweep.warnings)
     return next(each.fix for each in summaries if each.rule.is_about_peak).options.split()
 

@@ -59,7 +59,7 @@ def test_a_finished_folder_has_nothing_to_run(hosts, behave, settings):
 
 
 def shown_ids(folder) -> set[str]:
-    return set(Sweep(store.read_runs(folder), folder).runs["run_id"])
+    return set(Sweep.read(folder).runs["run_id"])
 
 
 def test_further_points_hide_no_run_of_a_folder_or_its_fetched_copy(hosts, tmp_path) -> None:

@@ -8,6 +8,7 @@ import pytest
 
 import paxoscope
 from actors.services.workloads import WORKLOADS
+from experiments.analysis.sweep_context import NO_SUITE
 from experiments.storage.importer.annotations import with_annotations
 from experiments.suite.run_config import RunConfig, digest_own_files
 from experiments.text.methods.paragraph import cited, methods_paragraph
@@ -27,7 +28,7 @@ def ycsb(letter: str, **settings: object) -> pd.DataFrame:
 
 
 def text_of(*parts: pd.DataFrame) -> str:
-    return methods_paragraph(pd.concat(parts, ignore_index=True), PLAIN)
+    return methods_paragraph(pd.concat(parts, ignore_index=True), NO_SUITE, PLAIN)
 
 
 def about(word: str, *parts: pd.DataFrame) -> str:
@@ -36,14 +37,20 @@ def about(word: str, *parts: pd.DataFrame) -> str:
 
 
 def test_protocols_and_paxoscope_are_cited() -> None:
-    assert "JPaxos [@jpaxos] and S-Paxos [@spaxos] " in methods_paragraph(runs(), MARKDOWN)
-    assert r"S-Raft~\cite{raft,spaxos} " in methods_paragraph(runs(protocol="sraft"), LATEX)
-    assert cited(ycsb("a")) == ["jpaxos", "spaxos", "paxoscope", "ycsb"]
+    assert "JPaxos [@jpaxos] and S-Paxos [@spaxos] " in methods_paragraph(
+        runs(), NO_SUITE, MARKDOWN
+    )
+    assert r"S-Raft~\cite{raft,spaxos} " in methods_paragraph(
+        runs(protocol="sraft"), NO_SUITE, LATEX
+    )
+    assert cited(ycsb("a"), NO_SUITE) == ["jpaxos", "spaxos", "paxoscope", "ycsb"]
     assert "@" not in text_of(runs()).replace("CPU @", "")
 
 
 def test_a_protocol_of_the_user_has_no_citation() -> None:
-    assert r"We measured my\_paxos with" in methods_paragraph(runs(protocol="my_paxos"), LATEX)
+    assert r"We measured my\_paxos with" in methods_paragraph(
+        runs(protocol="my_paxos"), NO_SUITE, LATEX
+    )
 
 
 @pytest.mark.sampled(every=2)
@@ -79,7 +86,7 @@ def test_request_and_reply_sizes_are_measured(tmp_path: Path) -> None:
 
 
 def test_without_counters_no_size_is_made_up(tmp_path: Path) -> None:
-    assert "averaged" not in methods_paragraph(ycsb("a"), PLAIN, tmp_path)
+    assert "averaged" not in methods_paragraph(ycsb("a"), NO_SUITE, PLAIN, tmp_path)
 
 
 @pytest.mark.long
@@ -247,7 +254,7 @@ def test_the_stopping_rule_is_an_adaptation_of_one_for_a_mean() -> None:
 @pytest.mark.long
 def test_statistical_methods_are_cited_exactly_if_they_were_used() -> None:
     def used(measured: pd.DataFrame) -> set[str]:
-        return {*cited(with_annotations(measured))} & {"chow1965", "white1997"}
+        return {*cited(with_annotations(measured), NO_SUITE)} & {"chow1965", "white1997"}
 
     steady = {"run_length": "as_needed", "window_start_s": 0.5, "window_s": 0.6, "revision": 3}
     assert used(runs()) == set()

@@ -162,7 +162,9 @@ def test_the_swept_setting_is_the_default_x_axis(results: ResultIndex) -> None:
         "sizes": "request_bytes",
         "offered": "arrival_rate_rps",
     }
-    assert {name: place_settings(results.points([name])).x for name in swept} == swept
+    assert {
+        name: place_settings(results.points([name]), results.context([name])).x for name in swept
+    } == swept
 
 
 VIEWS = {
