@@ -27,6 +27,7 @@ from experiments.runner.sweep import drive
 from experiments.schema.rows import Run, as_run, cell
 from experiments.schema.validity import is_valid_run
 from experiments.storage import store
+from experiments.storage.counting import kept_attempts
 from experiments.storage.store import ResultsWriter
 from experiments.suite import load_suite, repeats
 from experiments.suite.overrides import Overrides
@@ -65,7 +66,7 @@ def run(overrides: Overrides, *, address: str | None, json_file: Path | None) ->
         finally:  # The JSON file gets the finished runs even after an interruption.
             rows = [
                 as_run({**row, **_memory_columns(row, results.folder)})
-                for row in results.rows().values()
+                for row in kept_attempts(results.history.rows.values())
             ]
             if json_file is not None and rows:
                 _write_json(json_file, rows)

@@ -28,7 +28,7 @@ from experiments.runner.progress.time_estimate import Pace, RunKind, still_progr
 from experiments.runner.suite_run import simulations_at_once
 from experiments.schema.peak_roles import RATE, TRIAL
 from experiments.schema.rows import as_run
-from experiments.storage.answers import Answers
+from experiments.storage.history import History
 from experiments.suite import RunSpec, Suite, describe_point, parse
 from experiments.suite.expansion import DEFAULT_POINT_KEYS
 from experiments.suite.run_config import RunConfig
@@ -57,7 +57,7 @@ def print_plan(
     forecast = forecast_of(suite, folder)
     runs = [entry.run for entry in forecast]
     check_runs(runs, address)
-    fitted = list(points_with_given_load(suite, Corrections(suite, Answers())))
+    fitted = list(points_with_given_load(suite, Corrections(suite, History())))
     if lines := list(chosen_lines(suite.chosen, fitted)):
         console.print(Text("\n  ".join(["Chosen for you, unless you set it:", *lines])))
     if not suite.searches_peaks:

@@ -75,8 +75,7 @@ def run(
     )
     with command, ResultsWriter(folder, suite) as results:
         searches = searches_of(command.surveyed(suite, results), trials)
-        new_plan = partial(TuningPlan, searches, results, partial(_print_trial, console))
-        command.drive_until_placed_alike(new_plan, results)
+        command.drive(TuningPlan(searches, results, partial(_print_trial, console)), results)
         command.finish(results)
         if not command.has_run:
             print_nothing_to_run(console, suite.name)

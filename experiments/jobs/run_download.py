@@ -16,14 +16,13 @@ from msgspec.structs import replace
 
 from experiments.errors import InputError
 from experiments.jobs.local_folder import open_folder
-from experiments.runner.suite_plan import finished_runs
 from experiments.schema.rows import Run, runs_in
 from experiments.schema.tables import HISTORY_FILE, LOG_FILE
 from experiments.schema.validity import OK
 from experiments.storage import store
+from experiments.storage.foreign_runs import add_foreign_run, adopt_record, is_wanted
 from experiments.storage.former_defaults import suite_to_rerun
 from experiments.storage.journal import JOURNAL_FILE
-from experiments.storage.placements import superseded_ids
 from experiments.storage.record import RECORD_FILE, Record
 from experiments.storage.table_files import digests_of
 from experiments.suite import Suite
@@ -87,17 +86,10 @@ def download_runs(
         keys = [
             (folder, run_id, at) for run_id, at in remote_runs[["run_id", "started_at"]].to_numpy()
         ]
-        new_runs = remote_runs.loc[[key not in seen for key in keys]]
-        already_here = finished_runs(new_runs["run_id"], results)
-        already_here -= superseded_ids(results.table(), remote_runs)
-        local_rows = results.rows()
-        missing = [
-            row
-            for row in runs_in(new_runs[~new_runs["run_id"].isin(already_here)])
-            if not _is_known_failure(row, local_rows.get(row["run_id"]))
-        ]
+        new_runs = runs_in(remote_runs.loc[[key not in seen for key in keys]])
+        missing = [row for row in new_runs if is_wanted(row, results)]
         if missing and not is_newer:
-            _adopt(results, replace(record, unfinished=record.unfinished or "run"))
+            adopt_record(replace(record, unfinished=record.unfinished or "run"), results)
         sizes_bytes = []
         for row in missing:
             on_run()
@@ -105,8 +97,8 @@ def download_runs(
         seen.update(keys)
         skipped_runs = sizes_bytes.count(0)
         if not (is_newer or skipped_runs or record.unfinished):
-            _adopt(results, record)
-        is_reportable = bool(results.outcomes())
+            adopt_record(record, results)
+        is_reportable = bool(results.history.rows)
     copied_runs = len(missing) - skipped_runs
     return Download(copied_runs, size_bytes + sum(sizes_bytes), is_reportable, skipped_runs)
 
@@ -135,37 +127,14 @@ def _read_listing(
     return replace(suite, survey=record.survey), record, runs, len(table)
 
 
-def _adopt(results: store.ResultsWriter, record: Record) -> None:
-    """Copy a job's questions and state into a folder, and once finished also its replacements."""
-    results.decide(
-        asked=record.asked,
-        unfinished=record.unfinished,
-        reference_rate_rps=record.reference_rate_rps,
-        defaults=record.defaults,
-    )
-    if not record.unfinished:
-        local = results.record.replaced
-        of_other_runs = {key: local[key] for key in local.keys() - record.asked}
-        results.decide(replaced=of_other_runs | record.replaced)
-
-
 def _copy_run(read: ReadFile, row: Run, results: store.ResultsWriter) -> int:
     """Copy a run, and return the size of its tables in bytes; 0 if they cannot be read."""
     names = digests_of(row["checksums"])
     files = {name: read(f"{name}/{row['run_id']}.parquet") or b"" for name in names}
-    # The files do not match the row if the run was retried meanwhile.
     if not (all(files.values()) and row["checksums"] in {"", store.checksums(files)}):
         return 0
-    results.save_evidence(row["run_id"], _read_evidence(read, row))
-    results.copy_run(row, files)
+    add_foreign_run(row, files, _read_evidence(read, row), results)
     return sum(map(len, files.values()))
-
-
-def _is_known_failure(remote: Run, local: Run | None) -> bool:
-    """Return whether a failed run has been fetched, and was not retried since."""
-    if local is None or remote["outcome"] == OK:
-        return False
-    return (remote["outcome"], remote["started_at"]) == (local["outcome"], local["started_at"])
 
 
 def _read_evidence(read: ReadFile, run: Run) -> dict[str, bytes]:

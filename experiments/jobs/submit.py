@@ -8,11 +8,13 @@ there. It links that folder into Ray's log directory, from which `paxoscope fetc
 import json
 import shutil
 import time
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Mapping
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
+
+import pandas as pd
 
 from actors.notation.formatting import counted
 from experiments.analysis.sweep import Sweep
@@ -24,17 +26,17 @@ from experiments.jobs.job_client import RayJobClient
 from experiments.jobs.job_results import SUBMITTED_KEY, SUITE_KEY
 from experiments.runner.outcome import print_outcome
 from experiments.runner.preparation import prepare_sweep
-from experiments.runner.suite_plan import ask_known_questions, stored_ids
+from experiments.runner.suite_plan import ask_known_questions, pending_runs
 from experiments.runner.suite_run import FinishedSuite
-from experiments.runner.sweep import pending_runs, unanswered
+from experiments.schema.validity import OK
 from experiments.signals import with_hint
 from experiments.storage import environment
+from experiments.storage.counting import kept_attempts
 from experiments.storage.record import write_record
 from experiments.storage.store import (
     RUNS_FILE,
     SUITE_FILE,
     ResultsWriter,
-    all_runs,
     encode_suite,
 )
 from experiments.storage.table_files import arrow, encode
@@ -94,9 +96,6 @@ def submit(
     with ResultsWriter(folder, suite) as results:
         ask_known_questions(suite, results)
         missing = pending_runs(suite, results)
-        # The job retries a failed run without its row. It needs those of a disturbed run, to keep
-        # the least disturbed attempt.
-        failed_run_ids = set(stored_ids(unanswered(suite, missing, results), results).values())
         results.decide(unfinished="run" if missing else "")
     if not missing:
         print(visible(f"{suite.name}: all runs are finished"))
@@ -106,7 +105,7 @@ def submit(
         announcement=visible(f"{suite.name}: {counted(len(missing), 'run')},"),
         arguments=f'run "$folder/{SUITE_FILE}" --no-report{options}',
         metadata=_metadata(suite),
-        copy_previous=partial(_copy_previous, suite, results, failed_run_ids),
+        copy_previous=partial(_copy_previous, suite, results),
     )
     return start_job(work, client, destination, folder, follows=follows, on_results=on_results)
 
@@ -191,14 +190,16 @@ def _build_job_package(package: Path, copy_previous: Callable[[Path], None]) -> 
     copy_previous(previous)
 
 
-def _copy_previous(
-    suite: Suite, results: ResultsWriter, retried: Collection[str], previous: Path
-) -> None:
-    """Copy a suite, its record and its rows into the folder `previous`, without `retried` runs."""
+def _copy_previous(suite: Suite, results: ResultsWriter, previous: Path) -> None:
+    """Copy a suite, its record and its rows into the folder `previous`.
+
+    The job gets no tables, so it learns that a run's tables are damaged by not getting its rows.
+    """
     (previous / SUITE_FILE).write_bytes(encode_suite(suite))
     write_record(previous, results.record)
-    if (results.folder / RUNS_FILE).is_file():
-        table = all_runs(results.folder)
-        finished = table[~table["run_id"].isin(retried)]
-        if len(finished):
-            (previous / RUNS_FILE).write_bytes(encode(arrow(finished)))
+    history = results.history
+    kept = kept_attempts(history.rows.values())
+    intact = (row for row in kept if row["outcome"] != OK or not results.damaged_table(row))
+    run_ids = {attempt["run_id"] for row in intact for attempt in history.attempts_like(row)}
+    if rows := [row for run_id, row in history.rows.items() if run_id in run_ids]:
+        (previous / RUNS_FILE).write_bytes(encode(arrow(pd.DataFrame(rows))))

@@ -12,8 +12,8 @@ from experiments.errors import InputError
 from experiments.reproduction.claims import CLAIMS, Points, points_of
 from experiments.reproduction.preliminary import PreliminarySpeedups
 from experiments.runner.other_program import OtherProgram, has_all_answers
+from experiments.runner.suite_plan import missing_runs
 from experiments.runner.suite_run import Command, print_nothing_to_run, this_command
-from experiments.runner.sweep import missing_runs
 from experiments.schema.validity import is_valid
 from experiments.storage import reproduction_files as files
 from experiments.storage.atomic_files import link_out, make_folder, replace_file

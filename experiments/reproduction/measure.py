@@ -30,7 +30,7 @@ from experiments.reproduction.real_hosts.hardware import TEST_BED_MBIT_S, Hardwa
 from experiments.reproduction.real_hosts.stored import HARDWARE_KEY, hardware_of
 from experiments.reproduction.real_hosts.survey import can_build_test_bed, find_hardware
 from experiments.reproduction.selection import measured_figures, wanted_figures
-from experiments.runner.sweep import missing_runs
+from experiments.runner.suite_plan import missing_runs
 from experiments.suite import RunSpec, Suite, evaluations
 from experiments.terminal import Terminal
 from experiments.testbed import network, testbed

@@ -1,5 +1,6 @@
 """The events that a backend reports about its runs."""
 
+from enum import StrEnum
 from typing import NamedTuple
 
 from experiments.metrics.run_result import RunResult
@@ -7,7 +8,7 @@ from experiments.suite import RunSpec
 
 
 class Started(NamedTuple):
-    """The run has started, possibly after `Retrying`."""
+    """The run has started."""
 
     run: RunSpec
 
@@ -19,11 +20,15 @@ class Advanced(NamedTuple):
     simulated_s: float
 
 
-class Retrying(NamedTuple):
-    """The attempt is discarded, and the run will be retried."""
+class Incident(StrEnum):
+    """Something besides its result that happened to a live run."""
 
-    run: RunSpec
-    reason: str
+    LOST_NODE = "a Ray node was lost"
+    LOST_CPUS = "another job took its CPUs"
+    RAY_DIED = "Ray died and was restarted"
+    STALL = "the machine stood still"
+    LATE = "this machine was too slow"
+    MISSED_PEAK = "this machine kept the modelled hosts just below their peak"
 
 
 class Ended(NamedTuple):
@@ -31,6 +36,7 @@ class Ended(NamedTuple):
 
     run: RunSpec
     result: RunResult
+    incident: Incident | None = None
 
 
-RunEvent = Started | Advanced | Retrying | Ended
+RunEvent = Started | Advanced | Ended

@@ -10,6 +10,7 @@ from collections import deque
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
+from experiments.runner.judge import Retry
 from experiments.schema.rows import Run
 from experiments.suite import RunSpec, Suite
 
@@ -50,6 +51,10 @@ class Plan(ABC):
     @abstractmethod
     def forecast(self) -> list[Forecast]:
         """Return the remaining work, including active runs. This has no side effects."""
+
+    def correction(self, _run: RunSpec, _row: Run, /) -> Retry | None:
+        """Return the other settings with which the plan will repeat a valid run, if it will."""
+        return None
 
     def remark(self, _run: RunSpec, /) -> str:
         """Return a note to print after the result of a run, or ""."""
@@ -116,6 +121,10 @@ class StagedPlan(Plan):
     def forecast(self) -> list[Forecast]:
         """Return the forecast of the current stage, which is empty before the first `ready`."""
         return self._stage.forecast()
+
+    def correction(self, run: RunSpec, row: Run, /) -> Retry | None:
+        """Return the correction of the current stage."""
+        return self._stage.correction(run, row)
 
     def remark(self, run: RunSpec, /) -> str:
         """Return the remark of the current stage."""

@@ -19,6 +19,8 @@ from experiments.metrics.redundancy import replicas_behind
 from experiments.metrics.run_metrics import run_metrics
 from experiments.metrics.run_result import RunResult
 from experiments.model.capacity import capacity
+from experiments.runner.judge import Verdict
+from experiments.schema.questions import Question, settings_id
 from experiments.schema.rows import Run, as_run
 from experiments.schema.tables import REVISION
 from experiments.schema.validity import OK
@@ -28,10 +30,14 @@ from experiments.storage.store import (
     RESULTS_FORMAT,
 )
 from experiments.suite import RunSpec, Suite
+from experiments.suite.fitted import unfitted
 from experiments.suite.run_config import RunConfig
 
 _FIELDS_STORED_AS_FILES = ("tables", "evidence")
 """The fields of a `RunResult` that are stored in files, and not as columns of its row."""
+
+_UNJUDGED = {"attempt": 1, "round": 1, "verdict": "", "reason": "", "retry_reason": ""}
+"""The columns that `with_verdict` and `History.numbered` fill in."""
 
 _log = logging.getLogger(__name__)
 
@@ -47,6 +53,10 @@ def row_of(
         "former_rate": 0.0,
         "repeat": run.repeat,
         "run_id": run.run_id,
+        "question_id": Question.of_run(run).id,
+        "settings_id": settings_id(run.config),
+        **_UNJUDGED,
+        "fitted": unfitted(run.config, ["dilation"]).fitted,  # Repeats may differ in dilation.
         "system_version": known_version(run.config),
         "own_digests": run.config.own_files,
         "results_format": RESULTS_FORMAT,
@@ -54,9 +64,14 @@ def row_of(
         **provenance,
     }
     columns |= _bottleneck_columns(run.config, measured, as_run(columns))
-    columns["disturbance"] = disturbance(as_run(columns))
+    columns["disturbance"] = columns["badness"] = disturbance(as_run(columns))
     column_order = dict.fromkeys([*FIRST_COLUMNS, *CONFIGURATION_COLUMNS, *columns])
     return as_run({key: columns[key] for key in column_order})
+
+
+def with_verdict(row: Run, verdict: Verdict, retry_reason: str) -> Run:
+    """Return a row with its verdict, and with why an earlier attempt was not enough."""
+    return row | {"verdict": verdict.name, "reason": verdict.reason, "retry_reason": retry_reason}
 
 
 def with_bottleneck(config: RunConfig, measured: RunResult) -> Run:

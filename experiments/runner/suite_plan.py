@@ -1,130 +1,186 @@
 """Builds the plan of a suite from its stored runs, so that finished runs are not repeated."""
 
-import logging
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import suppress
 from itertools import product
+from operator import itemgetter
+from pathlib import Path
 
-import pandas as pd
+from msgspec.structs import replace
 
 from actors.systems import registry
 from experiments.runner.defaults.corrections import Corrections
 from experiments.runner.defaults.given_loads import points_with_given_load
+from experiments.runner.judge import Attempt, Retry, judge
 from experiments.runner.plan import Forecast, GridPlan, Plan, StagedPlan
 from experiments.runner.precision_plan import PrecisionPlan
+from experiments.runner.review import rows_of, unfinished
+from experiments.runner.run_rows import with_verdict
 from experiments.runner.search.equal_load import EqualLoadPlan
-from experiments.runner.search.peak_search import PeakPlan, copy_trials, with_points
+from experiments.runner.search.peak_search import PeakPlan, repeats_a_trial, with_points
+from experiments.schema.peak_roles import AT, TRIAL
+from experiments.schema.questions import Question, settings_id
 from experiments.schema.rows import Run
-from experiments.schema.validity import OK
-from experiments.storage.answers import Answers
-from experiments.storage.placements import misplaced_ids, placed_runs, point_numbers
+from experiments.schema.validity import OK, is_valid_run
+from experiments.storage.counting import latest_settings_id
+from experiments.storage.history import History
 from experiments.storage.store import ResultsWriter, StoredRuns
+from experiments.storage.table_files import ResultsError
 from experiments.suite import RunSpec, Suite, expand, run_of
 from experiments.suite.run_config import RunConfig, has_changed_files
 
-_log = logging.getLogger(__name__)
+_ids = itemgetter("question_id", "settings_id")
 
 
-def plan_of(suite: Suite, results: ResultsWriter) -> Plan:
-    """Return the plan for all runs of a suite that are missing, failed, misplaced or disturbed."""
-    ask_known_questions(suite, results)
-    if suite.searches_peaks:
-        return StagedPlan(suite, _search_and_measure(suite, results))
-    if suite.chosen is None:
-        return first_stage(suite, results)
-    stages = _measure_and_correct(suite, results)
-    return StagedPlan(resolved(suite, results), stages, is_fixed=not suite.precision)
+class SuitePlan(StagedPlan):
+    """Hands out a suite's missing runs in rounds. The results of each round decide the next."""
+
+    def __init__(self, suite: Suite, results: ResultsWriter) -> None:
+        ask_known_questions(suite, results)
+        is_fixed = not (suite.searches_peaks or suite.precision)
+        super().__init__(suite, self._rounds(suite), is_fixed=is_fixed)
+        self._results = results
+        self._corrections = Corrections(suite, results.history)
+
+    def correction(self, run: RunSpec, row: Run, /) -> Retry | None:
+        """Return the correction of a trial by its search, or of any other run by its warnings."""
+        return super().correction(run, row) or self._corrections.of(run, row)
+
+    def _rounds(self, suite: Suite) -> Iterator[Plan]:
+        rows = self._results.history.rows
+        with_own_files = [point for point in suite.points() if point.own_files]
+        while True:
+            stored = len(rows)
+            yield self._search_round(suite) if suite.searches_peaks else self._grid_round(suite)
+            # An edited file gives every point a new id, which is another sweep and no correction.
+            if len(rows) == stored or any(map(has_changed_files, with_own_files)):
+                return
+
+    def _grid_round(self, suite: Suite) -> Plan:
+        found = _with_given_loads(suite, self._corrections)
+        _ask(expand(found), self._results)
+        return _missing_runs(found, self._results)
+
+    def _search_round(self, suite: Suite) -> Plan:
+        results = self._results
+        searches = searches_of(suite, results.history, retries_trials=True)
+        if searches.ready():
+            return _with_later_runs(searches, results)
+        self._corrections, found = searches.corrections, searches.suite_at_peaks()
+        if not suite.is_tuned:  # Its trials are sweeps of their own, and it shows no price.
+            results.decide(reference_rate_rps=searches.reference_rate_rps)
+        _ask(expand(found), results)
+        rest = _missing_runs(found, results)
+        missing = rest.ready()
+        if [run for run in filter(repeats_a_trial, missing) if self._copy_trial(found, run)]:
+            return GridPlan(found, [])
+        runs = _next_runs(found, searches.steps(), missing)
+        now = {run.run_id for run in runs}
+        later = [Forecast(run, may_grow=True) for run in missing if run.run_id not in now]
+        later += searches.after_steps()
+        return GridPlan(found, searches.with_earlier_results(runs), later) if runs else rest
+
+    def _copy_trial(self, suite: Suite, run: RunSpec) -> bool:
+        """Store a trial's result for the run that would only repeat it. Return whether it did."""
+        trial = self._results.history.kept(run_of(suite, replace(run.config, peak_role=TRIAL)))
+        if trial is None or trial["outcome"] != OK:
+            return False
+        ids = Question.of_run(run).id, settings_id(run.config)
+        row = trial | {"peak_role": AT, "question_id": ids[0], "settings_id": ids[1]}
+        row["run_id"] = run.run_id
+        verdict = judge(Attempt(run, row, correction=self._corrections.of))
+        with suppress(ResultsError):  # A Ray job that resumes a search lacks earlier tables.
+            self._results.save_copy(trial, with_verdict(row, verdict, ""))
+            return True
+        return False
 
 
 def ask_known_questions(suite: Suite, results: ResultsWriter) -> None:
     """Record the questions of a suite, as far as its stored runs determine them."""
     if suite.searches_peaks:
-        suite = with_points(suite, searches_of(suite, results.answers()).known_points())
+        suite = with_points(suite, searches_of(suite, results.history).known_points())
     else:
         suite = resolved(suite, results)
-    results.ask(expand(suite))
+    _ask(expand(suite), results)
 
 
-def first_stage(suite: Suite, stored: StoredRuns) -> Plan:
-    """Return the stage with which `plan_of` begins. Its forecast covers the whole suite."""
+def _ask(runs: Collection[RunSpec], results: ResultsWriter) -> None:
+    """Record the questions of some runs, and make their stored answers count again.
+
+    If another suite has since measured a question with other settings, a copy of one stored run
+    begins a new round. That makes these settings the latest again, for all their repeats.
+    """
+    history = results.history
+    asked = {_ids(row): row for row in map(history.answer, runs) if row and is_valid_run(row)}
+    for row in asked.values():
+        answers = history.answers_among(history.at_question_of(row))
+        latest = row["question_id"], latest_settings_id(filter(is_valid_run, answers))
+        if row["peak_role"] != TRIAL and latest not in asked:
+            reason = "the suite asks for these settings again; this row copies their earlier run"
+            with suppress(ResultsError):  # A run with a damaged table is repeated.
+                results.save_copy(row, row | {"retry_reason": reason})
+    results.ask(runs)
+
+
+def first_stage(suite: Suite, stored: StoredRuns, *, with_disturbed: bool = True) -> Plan:
+    """Return the stage with which a `SuitePlan` begins. Its forecast covers the whole suite."""
     if suite.searches_peaks:
-        searches = searches_of(suite, stored.answers(retries_trials=True))
-        searches.next_stage += _missing_runs(searches.suite_at_peaks(), stored).forecast()
-        return searches
-    return _missing_runs(resolved(suite, stored), stored)
+        searches = searches_of(suite, stored.history, retries_trials=True)
+        return _with_later_runs(searches, stored, with_disturbed=with_disturbed)
+    return _missing_runs(resolved(suite, stored), stored, with_disturbed=with_disturbed)
 
 
-def _missing_runs(suite: Suite, stored: StoredRuns, tried: Collection[str] = ()) -> Plan:
-    """Return the plan for a suite without searches. It leaves out the ids in `tried`."""
+def pending_runs(suite: Suite, stored: StoredRuns, *, with_disturbed: bool = True) -> list[RunSpec]:
+    """Return the runs of a suite that need an attempt, as far as they are known."""
+    stage = first_stage(suite, stored, with_disturbed=with_disturbed)
+    return [forecast.run for forecast in stage.forecast()]
+
+
+def missing_runs(suite: Suite, folder: Path, *, with_disturbed: bool = True) -> list[RunSpec]:
+    """Return the `pending_runs` of a folder that is not open. This writes nothing."""
+    return pending_runs(suite, StoredRuns(folder, suite).load(), with_disturbed=with_disturbed)
+
+
+def searches_of(suite: Suite, history: History, *, retries_trials: bool = False) -> PeakPlan:
+    """Return the peak searches of a suite, continued from the attempts that its folder has."""
+    return (EqualLoadPlan if suite.load else PeakPlan)(
+        suite, history, retries_trials=retries_trials
+    )
+
+
+def resolved(suite: Suite, stored: StoredRuns) -> Suite:
+    """Return the suite with the points that its stored runs lead to, with all their settings."""
+    if suite.searches_peaks:
+        return searches_of(suite, stored.history).suite_at_peaks()
+    return _with_given_loads(suite, Corrections(suite, stored.history))
+
+
+def _with_given_loads(suite: Suite, corrections: Corrections) -> Suite:
+    if suite.chosen is None:
+        return suite
+    return with_points(suite, points_with_given_load(suite, corrections))
+
+
+def _with_later_runs(
+    searches: PeakPlan, stored: StoredRuns, *, with_disturbed: bool = True
+) -> Plan:
+    later = _missing_runs(searches.suite_at_peaks(), stored, with_disturbed=with_disturbed)
+    searches.next_stage += later.forecast()
+    return searches
+
+
+def _missing_runs(suite: Suite, stored: StoredRuns, *, with_disturbed: bool = True) -> Plan:
+    """Return the plan for the unfinished runs of a suite without searches."""
     runs = expand(suite)
-    answered = answered_ids(suite, runs, stored)
-    unfinished = [
-        run
-        for run in runs
-        if run.run_id not in answered or stored.awaits_attempt(run.run_id)
-        if run.run_id not in tried
-    ]
+    missing = unfinished(suite, runs, stored, with_disturbed=with_disturbed)
     if suite.precision:
-        return PrecisionPlan(suite, rows_of(runs, stored), {run.run_id for run in unfinished})
-    simulated = [run for run in unfinished if run.config.backend == "simulation"]
-    live = [run for run in unfinished if run.config.backend != "simulation"]
+        return PrecisionPlan(suite, rows_of(runs, stored.history), {run.run_id for run in missing})
+    simulated = [run for run in missing if run.config.backend == "simulation"]
+    live = [run for run in missing if run.config.backend != "simulation"]
     return GridPlan(suite, simulated + _largest_first(_by_host_count(live)) if live else simulated)
 
 
-def searches_of(suite: Suite, answers: Answers) -> PeakPlan:
-    """Return the peak searches of a suite, continued from the `answers` that its folder has."""
-    return (EqualLoadPlan if suite.load else PeakPlan)(suite, answers)
-
-
-def resolved(suite: Suite, results: StoredRuns) -> Suite:
-    """Return the suite with the points that its stored runs lead to, with all their settings."""
-    if suite.searches_peaks:
-        return searches_of(suite, results.answers()).suite_at_peaks()
-    if suite.chosen is None:
-        return suite
-    return with_points(suite, points_with_given_load(suite, Corrections(suite, results.answers())))
-
-
-def _measure_and_correct(suite: Suite, results: ResultsWriter) -> Iterator[Plan]:
-    """Yield the missing runs of a suite without searches, and then those that correct them."""
-    tried: set[str] = set()  # A run that fails is repeated only by the next command.
-    while True:
-        found = resolved(suite, results)
-        runs = expand(found)
-        results.ask(runs)
-        yield _missing_runs(found, results, tried)
-        run_ids = {run.run_id for run in runs}
-        # An edited file gives every point a new id, which is another sweep and no correction.
-        if tried >= run_ids or any(map(has_changed_files, {run.config for run in runs})):
-            return
-        tried |= run_ids
-
-
-def _search_and_measure(suite: Suite, results: ResultsWriter) -> Iterator[Plan]:
-    """Yield the searches, and then rounds of runs. The results of each round decide the next."""
-    yield first_stage(suite, results)
-    tried: set[str] = set()  # A run that fails is repeated only by the next command.
-    while True:
-        searches = searches_of(suite, results.answers())
-        found = searches.suite_at_peaks()
-        if not suite.is_tuned:  # Its trials are sweeps of their own, and it shows no price.
-            results.decide(reference_rate_rps=searches.reference_rate_rps)
-        results.ask(expand(found))
-        rest = _missing_runs(found, results, tried)
-        missing = rest.ready()
-        if copy_trials(found, missing, results):
-            continue
-        runs = _next_round(found, searches.steps(), missing)
-        has_new_runs = any(run.run_id not in tried for run in missing)
-        tried.update(run.run_id for run in runs or missing)
-        later = [Forecast(run, may_grow=True) for run in missing if run.run_id not in tried]
-        later += searches.after_steps()
-        yield GridPlan(found, searches.with_earlier_results(runs), later) if runs else rest
-        # The repeats of a precision may move a p99 across the limit, which calls for more probes.
-        if not (runs or (suite.p99_limit_ms and has_new_runs)):
-            return
-
-
-def _next_round(
+def _next_runs(
     suite: Suite, steps: Sequence[Sequence[RunConfig]], missing: Sequence[RunSpec]
 ) -> list[RunSpec]:
     """Return the missing runs that come next, without those that a precision adds.
@@ -141,54 +197,6 @@ def _next_round(
     runs = [run for run in missing if run.run_id in ranks]
     first = min((ranks[run.run_id] for run in runs), default=None)
     return [run for run in runs if ranks[run.run_id] == first]
-
-
-def placed_runs_of(suite: Suite, stored: StoredRuns) -> pd.DataFrame:
-    """Return the `placed_runs` at a suite's points. For a search, any point may be a trial."""
-    if max(stored.node_counts().values(), default=0) <= 1:  # Simulations need not read the table.
-        return pd.DataFrame()
-    placed = placed_runs(stored.table())
-    if placed.empty or suite.searches_peaks or suite.is_tuned:
-        return placed
-    points = point_numbers(placed)
-    is_of_suite = placed["run_id"].isin(stored_ids(expand(suite), stored).values())
-    return placed[points.isin(points[is_of_suite])]
-
-
-def answered_ids(suite: Suite, runs: Sequence[RunSpec], stored: StoredRuns) -> set[str]:
-    """Return the ids of those of a suite's `runs` that have a usable result, disturbed or not."""
-    ids = stored_ids(runs, stored)
-    finished = finished_runs(ids.values(), stored) - misplaced_ids(placed_runs_of(suite, stored))
-    return {run_id for run_id, stored_id in ids.items() if stored_id in finished}
-
-
-def finished_runs(run_ids: Iterable[str], results: StoredRuns) -> set[str]:
-    """Return which of these runs have succeeded and have intact tables."""
-    outcomes = results.outcomes()
-    succeeded = {run_id for run_id in run_ids if outcomes.get(run_id) == OK}
-    if damaged := results.damaged(succeeded):
-        subject = f"{len(damaged)} runs are" if len(damaged) > 1 else "a run is"
-        path = min(damaged.values())
-        _log.warning("%s repeated, because of damaged or missing tables: %s", subject, path)
-    return succeeded - damaged.keys()
-
-
-def stored_ids(runs: Sequence[RunSpec], results: StoredRuns) -> dict[str, str]:
-    """Return the id of the stored run that stands for each run, by run_id; "" if none does."""
-    stored = results.outcomes()
-
-    def stored_id(run: RunSpec) -> str:
-        kept_ids = map(results.attempts.kept_id, (run.run_id, run.full_length_id))
-        return next((each for each in kept_ids if each in stored), "")
-
-    return {run.run_id: stored_id(run) for run in runs}
-
-
-def rows_of(runs: Sequence[RunSpec], results: StoredRuns) -> dict[str, Run]:
-    """Return the row of each run that has one, by the run_id of `runs`."""
-    rows = results.rows()
-    ids = stored_ids(runs, results)
-    return {run_id: rows[stored] for run_id, stored in ids.items() if stored}
 
 
 def _by_host_count(runs: Sequence[RunSpec]) -> list[RunSpec]:

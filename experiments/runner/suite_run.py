@@ -7,7 +7,7 @@ call resumes an interrupted suite.
 
 import shlex
 import sys
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import ExitStack
 from functools import partial
 from itertools import chain
@@ -19,6 +19,7 @@ from rich.text import Text
 
 from actors.runtime.cores import available_cores
 from experiments.runner.backends import Backends
+from experiments.runner.judge import Budget
 from experiments.runner.observer import SweepObserver
 from experiments.runner.on_ray.address_line import AddressLine
 from experiments.runner.on_ray.placement_floor import PlacementFloor
@@ -31,16 +32,14 @@ from experiments.runner.progress.monitor import ProgressWriter
 from experiments.runner.progress.progress_display import ProgressDisplay
 from experiments.runner.progress.state import CommandProgress
 from experiments.runner.progress.time_estimate import Pace
-from experiments.runner.remeasuring import Remeasuring
-from experiments.runner.suite_plan import first_stage, placed_runs_of, plan_of, rows_of, searches_of
+from experiments.runner.review import placed_runs_of, rows_of
+from experiments.runner.suite_plan import SuitePlan, first_stage, searches_of
 from experiments.runner.survey.suite_survey import run_to_survey, with_survey
 from experiments.runner.sweep import Backend, drive
 from experiments.schema.rows import Run, runs_in
 from experiments.schema.validity import OK, is_valid_run
 from experiments.signals import with_hint
 from experiments.storage import measuring_code, progress_file, store
-from experiments.storage.attempts import planned_id
-from experiments.storage.placements import MISPLACED, misplaced_ids
 from experiments.storage.store import RUNS_FILE, ResultsWriter
 from experiments.suite import RunSpec, Suite, expand
 from experiments.suite.run_config import RunConfig, has_changed_files
@@ -160,7 +159,7 @@ class Command:
             name,
         )
         wait_for_quiet = partial(self._backends.provider.wait_for_quiet, self._address)
-        self._remeasuring = Remeasuring(wait_for_quiet)
+        self._budget = Budget(wait_for_quiet)
         self._opened = ExitStack()
 
     def __enter__(self) -> Self:
@@ -195,13 +194,12 @@ class Command:
         measuring_code.require_unedited()
         with ResultsWriter(folder, suite) as results:
             suite = self.surveyed(suite, results)
-            plan = self.drive_until_placed_alike(
-                partial(plan_of, suite, results), results, observers
-            )
+            plan = SuitePlan(suite, results)
+            self.drive(plan, results, observers)
             all_runs = expand(plan.suite)
-            rows = rows_of(all_runs, results)
+            rows = rows_of(all_runs, results.history)
             # If the user's files have changed meanwhile, no stored run matches.
-            lacks_trials = suite.searches_peaks and searches_of(suite, results.answers()).ready()
+            lacks_trials = suite.searches_peaks and searches_of(suite, results.history).ready()
             is_complete = not (lacks_trials or _lacks_runs(plan.suite, all_runs, rows))
             if is_complete:
                 self.finish(results)
@@ -211,14 +209,14 @@ class Command:
         self, plan: Plan, results: ResultsWriter, observers: Sequence[SweepObserver] = ()
     ) -> None:
         """Run a plan to its end, on the backends that its runs name."""
-        self._floor.note_runs(placed_runs_of(plan.suite, results))
+        self._floor.note_runs(placed_runs_of(plan.suite, results.history))
         self._backends.usual_speed.resume(results.usual_probes_ms())
         grid = plan.ready() if plan.is_fixed else None
         observers = [self._monitor, self._progress, self._display, *observers]
         with with_hint(partial(_resume_hint, plan.suite, results, self._resume_with, grid)):
             prepare = partial(self._prepare, plan, results)
             try:
-                drive(plan, prepare, results, observers, self._remeasuring)
+                drive(plan, prepare, results, observers, self._budget)
             except BaseException:
                 self._backends.close()  # Here, so that a second Ctrl-C also gets the hint.
                 raise
@@ -226,30 +224,11 @@ class Command:
                 self._backends.close()
         self._planned.pop(results.folder, None)
 
-    def drive_until_placed_alike(
-        self,
-        new_plan: Callable[[], Plan],
-        results: ResultsWriter,
-        observers: Sequence[SweepObserver] = (),
-    ) -> Plan:
-        """Drive a plan, and a new one if a growing cluster has left early runs misplaced."""
-        plan = new_plan()
-        suite = plan.suite
-        repeated = misplaced_ids(placed_runs_of(suite, results))
-        while True:
-            self.drive(plan, results, observers)
-            misplaced = misplaced_ids(placed_runs_of(suite, results))
-            if misplaced <= repeated:
-                return plan
-            repeated |= misplaced
-            plan = new_plan()
-            self._console.print_progress("Nodes have joined. Repeating the runs that shared nodes.")
-
     def surveyed(self, suite: Suite, results: ResultsWriter) -> Suite:
         """Survey the nodes if a suite's searches need that, and store the result in its folder."""
         if (run := run_to_survey(suite)) is None:
             return suite
-        self._floor.note_runs(placed_runs_of(suite, results))
+        self._floor.note_runs(placed_runs_of(suite, results.history))
         self._show(first_stage(suite, results), results, "surveying the hardware")
         with with_hint(partial(_resume_hint, suite, results, self._resume_with, None)):
             surveyed = with_survey(suite, self._backends.open_live(run), run.config)
@@ -304,12 +283,14 @@ def simulations_at_once(parallel: int | None, address: str | None) -> int:
 
 
 def _accepted(rows: Mapping[str, Run], results: ResultsWriter) -> pd.DataFrame:
-    """Return the accepted runs that stand for some stored ones."""
-    if not results.outcomes():
-        return results.table()
+    """Return the runs that count and stand for some kept attempts."""
+    if not results.history.rows:
+        return pd.DataFrame({"run_id": []})
     runs = store.read_runs(results.folder)
-    run_ids = {results.record.accepted_for(row["run_id"]) for row in rows.values()}
-    return runs[runs["run_id"].isin(run_ids)].reset_index(drop=True)
+    # A simulation may be represented by its twin, which has another id.
+    keys = {(row["settings_id"], row["seed"]) for row in rows.values()}
+    is_asked = [key in keys for key in zip(runs["settings_id"], runs["seed"], strict=True)]
+    return runs.loc[is_asked].reset_index(drop=True)
 
 
 def _lacks_runs(suite: Suite, all_runs: Sequence[RunSpec], rows: Mapping[str, Run]) -> bool:
@@ -323,15 +304,14 @@ def _resume_hint(
     suite: Suite, results: ResultsWriter, command: str, runs: Sequence[RunSpec] | None
 ) -> str:
     """Return how many runs are saved, and how to resume. `runs` were missing at the start."""
-    outcomes = results.outcomes()
-    if outcomes and not (results.folder / RUNS_FILE).is_file():  # Someone has removed them.
+    history = results.history
+    if history.rows and not (results.folder / RUNS_FILE).is_file():  # Someone has removed them.
         return f"no run is saved; start again with: {command}"
-    outcomes |= dict.fromkeys(misplaced_ids(placed_runs_of(suite, results)), MISPLACED)
     if runs is None:  # The total is not known in advance.
-        saved = len({planned_id(run_id) for run_id, outcome in outcomes.items() if outcome == OK})
+        saved = sum(row["outcome"] == OK for row in history.answers_among(history.rows.values()))
         return f"{saved} runs are saved; resume with: {command}"
     total = suite.repeats_min * len(list(suite.points()))
-    missing = sum(outcomes.get(run.run_id) != OK for run in runs)
+    missing = sum(not (row and row["outcome"] == OK) for row in map(history.answer, runs))
     return f"{total - missing} of {total} runs are saved; resume with: {command}"
 
 

@@ -1,46 +1,46 @@
-"""The loop that runs a plan on its backends, and stores each result as soon as it arrives.
+"""The loop that runs a plan on its backends, and stores each attempt as soon as it has a verdict.
 
-A run that fails becomes a row with the reason, and the other runs continue. A run that other
-programs have disturbed is measured again at once, so that a search builds on the best attempt.
+    Plan.ask --> run --> backend --> attempt --> judge --> row with its verdict
+       ^                    ^                      |
+       |                    +---- granted Retry ---+
+       +--------------------- tell (the kept attempt)
+
+A run that fails becomes a row with the reason, and the other runs continue.
 """
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager
 from functools import partial
 from itertools import chain
-from pathlib import Path
-from typing import Protocol
+from operator import itemgetter
+from typing import NamedTuple, Protocol
 
-from experiments.metrics.disturbance import disturbance
 from experiments.metrics.run_result import RunResult
 from experiments.metrics.surveyed_links import with_surveyed_links
-from experiments.runner.events import Advanced, Ended, Retrying, RunEvent, Started
+from experiments.runner.events import Advanced, Ended, RunEvent, Started
 from experiments.runner.execution import failure
+from experiments.runner.judge import Attempt, Budget, Retry, Verdict, judge
 from experiments.runner.observer import SweepObserver
 from experiments.runner.plan import Plan
-from experiments.runner.remeasuring import Remeasuring, repeat_reason
-from experiments.runner.run_rows import row_of
-from experiments.runner.suite_plan import answered_ids, first_stage, resolved
+from experiments.runner.progress.time_estimate import live_work_s
+from experiments.runner.review import reason_to_repeat
+from experiments.runner.run_rows import row_of, with_verdict
 from experiments.schema.rows import Run
+from experiments.schema.validity import is_valid_run
 from experiments.signals import signals_deferred
 from experiments.storage import environment
-from experiments.storage.attempts import as_planned
-from experiments.storage.store import (
-    ResultsWriter,
-    StoredRuns,
-)
-from experiments.suite import RunSpec, Suite
+from experiments.storage.counting import kept_attempt
+from experiments.storage.store import ResultsWriter, encode_tables, typed_tables
+from experiments.suite import RunSpec
+from experiments.suite.fitted import fit
 from experiments.suite.run_config import has_changed_files
-
-_Stored = list[tuple[RunSpec, Run]]
-"""An attempt at one run, or at the runs of a duet, with the rows that it has stored."""
 
 
 class Backend(AbstractContextManager["Backend"], Protocol):
     """Executes runs while it is entered. Entering raises RunFailed if no run is possible."""
 
     def run_all(self, runs: Iterable[RunSpec]) -> Iterator[RunEvent]:
-        """Execute the runs in any order and yield their events.
+        """Execute each run once, in any order, and yield their events.
 
         A run is taken from `runs` only when it can start, since a plan may choose it by earlier
         results.
@@ -49,45 +49,25 @@ class Backend(AbstractContextManager["Backend"], Protocol):
         """
 
 
-def pending_runs(suite: Suite, results: StoredRuns) -> list[RunSpec]:
-    """Return the unfinished and the disturbed runs of a suite, as far as they are known."""
-    return [forecast.run for forecast in first_stage(suite, results).forecast()]
-
-
-def missing_runs(suite: Suite, folder: Path, *, with_disturbed: bool = True) -> list[RunSpec]:
-    """Return the `pending_runs` of a folder that is not open. This writes nothing."""
-    stored = StoredRuns(folder, suite).load()
-    pending = pending_runs(suite, stored)
-    return pending if with_disturbed else unanswered(suite, pending, stored)
-
-
-def unanswered(suite: Suite, pending: Sequence[RunSpec], stored: StoredRuns) -> list[RunSpec]:
-    """Return a suite's `pending_runs` without those that are only disturbed."""
-    disturbed = [run for run in pending if stored.awaits_attempt(run.run_id)]
-    answered = answered_ids(resolved(suite, stored), disturbed, stored) if disturbed else ()
-    return [run for run in pending if run.run_id not in answered]
-
-
 def drive(
     plan: Plan,
     choose_backend: Callable[[list[RunSpec]], tuple[Backend, list[RunSpec]]],
     results: ResultsWriter,
     observers: Sequence[SweepObserver] = (),
-    remeasuring: Remeasuring | None = None,
+    budget: Budget | None = None,
 ) -> None:
-    """Run a plan to its end, and store each result.
+    """Run a plan to its end, and store each attempt.
 
     Whenever no run is active, `choose_backend` gets the runs that are ready. It returns an open
     backend and the runs for it. That backend then asks the plan until it gets no further run.
-    Without `remeasuring`, each run gets one attempt.
 
-    Results that were stored before an exception stay. Raises OSError if a result cannot be
-    written, and ConnectionFailed if the backend is lost.
+    Attempts that were stored before an exception stay. Raises OSError if one cannot be written,
+    and ConnectionFailed if the backend is lost.
     """
-    driver = _Driver(plan, results, observers, remeasuring)
+    budget = budget or Budget()
+    driver = _Driver(plan, results, observers, budget)
     ready = plan.ready()
-    if remeasuring:
-        remeasuring.plan(plan.forecast())
+    budget.add_plan(live_work_s(plan.forecast()))
     while ready:
         backend, runs = choose_backend(ready)
         ask = partial(plan.ask, {run.config.backend for run in runs})
@@ -95,119 +75,123 @@ def drive(
         ready = plan.ready()
 
 
+class _Judged(NamedTuple):
+    attempt: Attempt
+    verdict: Verdict
+
+
 class _Driver:
-    """Stores every attempt at a plan's runs, and tells the plan the one that is kept."""
+    """Judges and stores every attempt at a plan's runs, and tells the plan the kept one."""
 
     def __init__(
-        self,
-        plan: Plan,
-        results: ResultsWriter,
-        observers: Sequence[SweepObserver],
-        remeasuring: Remeasuring | None,
+        self, plan: Plan, results: ResultsWriter, observers: Sequence[SweepObserver], budget: Budget
     ) -> None:
         self._plan = plan
         self._results = results
         self._observers = observers
-        self._remeasuring = remeasuring
-        self._answers = results.answers()
+        self._budget = budget
         self._provenance = environment.describe()
+        self._causes: dict[str, Retry] = {}
+        """Why each run under way is repeated, by run_id. A first attempt has no entry."""
 
     def measure(self, backend: Backend, runs: Iterable[RunSpec]) -> None:
-        """Execute runs, each with its further attempts before the next one."""
-        for ended in self._attempts(backend, map(self._answers.with_windows, runs)):
-            for run, row in self._remeasure(backend, ended):
-                kept = self._kept_row(run, row)
-                self._answers.add(kept)
+        """Execute runs, each with its immediate retries before the next one."""
+        history = self._results.history
+        for first in self._attempts(backend, map(history.with_windows, runs)):
+            judged = first
+            while retries := self._retries(judged):
+                judged = list(chain(*self._attempts(backend, retries)))
+            for (run, row, *_), _ in judged:
+                kept = kept_attempt(history.attempts_like(row))
                 self._plan.tell(run, kept)
                 for observer in self._observers:
                     observer.finished(run, kept)
 
-    def _attempts(self, backend: Backend, runs: Iterable[RunSpec]) -> Iterator[_Stored]:
+    def _attempts(self, backend: Backend, runs: Iterable[RunSpec]) -> Iterator[list[_Judged]]:
         """Execute runs once, and yield each run or duet as soon as it is stored."""
         awaited: set[str] = set()  # The partners of the live duet under way.
-        ended: _Stored = []
+        ended: list[Ended] = []
         for event in backend.run_all(runs):
             run = event.run
             match event:
                 case Started():
                     if run.config.pairing == "duet" and run.config.backend != "simulation":
                         awaited.add(run.run_id)
-                    if self._results.awaits_attempt(run.run_id):
-                        self._announce(run, repeat_reason(self._kept_row(run)))
+                    is_announced = run.run_id in self._causes
+                    if not is_announced and (cause := reason_to_repeat(run, self._results)):
+                        self._announce(run, cause)
                     for observer in self._observers:
                         observer.started(run)
                 case Advanced(_, simulated_s):
                     for observer in self._observers:
                         observer.advanced(run, simulated_s)
-                case Retrying(_, reason):
-                    self._announce(run, reason)
-                case Ended(_, result):
-                    ended.append((run, self._store(run, result)))
+                case Ended():
+                    ended.append(event)
                     awaited.discard(run.run_id)
                     if not awaited:
-                        yield ended
+                        yield self._store(ended)
                         ended = []
 
-    def _remeasure(self, backend: Backend, ended: _Stored) -> _Stored:
-        """Repeat a run or a duet while it is disturbed and may be. Return its last attempt."""
-        remeasuring, retries = self._remeasuring, 0
-        while remeasuring and any(self._results.attempts.is_disturbed(r.run_id) for r, _ in ended):
-            attempt_s = max(row["wall_s"] for _, row in ended)
-            if not remeasuring.allows(retries, attempt_s):
-                break
-            kept = [self._kept_row(run, row) for run, row in ended]
-            for (run, _), row in zip(ended, kept, strict=True):
-                self._announce(run, repeat_reason(row))
-            remeasuring.wait(max(kept, key=disturbance), attempt_s)
-            ended = list(chain(*self._attempts(backend, [run for run, _ in ended])))
-            remeasuring.spend(max(row["wall_s"] for _, row in ended))
-            retries += 1
-        return ended
+    def _retries(self, judged: Sequence[_Judged]) -> list[RunSpec]:
+        """Announce and return the immediate retry of a run, or of a whole duet; maybe nothing."""
+        granted = [
+            (attempt, verdict)
+            for attempt, verdict in judged
+            if isinstance(verdict, Retry) and verdict.granted_by
+        ]
+        if len(granted) < len(judged):
+            return []
+        for attempt, retry in granted:
+            self._budget.spend(attempt, retry)
+            self._announce(attempt.run, retry)
+        if any(retry.competes for _, retry in granted):
+            rows = (attempt.row for attempt, _ in granted)
+            self._budget.wait_and_reserve(max(rows, key=itemgetter("disturbance")))
+        return [run._replace(config=fit(run.config, retry.changes)) for (run, *_), retry in granted]
 
-    def _store(self, run: RunSpec, measured: RunResult) -> Run:
-        with signals_deferred():  # Ctrl-C must not lose a result that took minutes.
-            attempt = run._replace(run_id=self._results.id_for_result(run.run_id))
-            measured = _fail_if_files_changed(run, measured)
-            return _store(self._plan.suite, attempt, measured, self._provenance, self._results)
-
-    def _kept_row(self, run: RunSpec, latest: Run | None = None) -> Run:
-        """Return the kept attempt at a run. Knowing the `latest` one may save reading the table."""
-        kept_id = self._results.attempts.kept_id(run.run_id)
-        if latest and latest["run_id"] == kept_id:
-            return as_planned(latest)
-        return as_planned(self._results.rows()[kept_id])
-
-    def _announce(self, run: RunSpec, reason: str) -> None:
+    def _announce(self, run: RunSpec, retry: Retry) -> None:
+        self._causes[run.run_id] = retry
         for observer in self._observers:
-            observer.retried(run, reason)
+            observer.retried(run, str(retry))
 
+    @signals_deferred()  # Ctrl-C must not lose a result that took minutes.
+    def _store(self, ended: Sequence[Ended]) -> list[_Judged]:
+        """Judge and store the attempt at a run, or at the runs of a duet."""
+        measured = [self._with_row(each) for each in ended]
+        rows = [row for _, row in measured]
+        # The runs of a duet are kept or replaced together.
+        badness = max(row["disturbance"] for row in rows)
+        can_compete = all(map(is_valid_run, rows))
+        judged, files = [], []
+        for (run, result, incident), row in measured:
+            attempt = Attempt(run, row | {"badness": badness}, incident, self._plan.correction)
+            verdict = judge(attempt, self._budget)
+            cause = self._causes.pop(run.run_id, Retry(""))
+            stored = self._results.history.numbered(
+                with_verdict(attempt.row, verdict, cause.reason),
+                competes=cause.competes and can_compete,
+            )
+            self._results.save_evidence(stored["run_id"], result.evidence)
+            files.append((stored, encode_tables(stored["run_id"], result.tables)))
+            judged.append(_Judged(attempt._replace(row=stored), verdict))
+        self._results.save_files(files)
+        return judged
 
-def _fail_if_files_changed(run: RunSpec, measured: RunResult) -> RunResult:
-    """Return the result of a run, or a failure if the user's files no longer match its id."""
-    if not has_changed_files(run.config):
-        return measured
-    reason = "your protocol, service or trace has changed since the sweep began; run it again"
-    return measured.discarded(reason)
+    def _with_row(self, ended: Ended) -> tuple[Ended, Run]:
+        """Return a result and its row. It becomes a failure if it is unusable."""
+        run, suite = ended.run, self._plan.suite
+        if has_changed_files(run.config):  # The files no longer match its id.
+            reason = "your protocol, service or trace has changed since the sweep began"
+            return self._discarded(ended, f"{reason}; run it again")
+        try:
+            result = with_surveyed_links(run.config, ended.result, suite.survey)
+            result = result._replace(tables=typed_tables(result.tables))
+            return ended._replace(result=result), row_of(suite, run, result, self._provenance)
+        except Exception as error:  # One broken run must not stop a sweep of many hours.
+            return self._discarded(ended, failure(error).outcome)
 
-
-def _store(
-    suite: Suite,
-    run: RunSpec,
-    measured: RunResult,
-    provenance: Mapping[str, str | int],
-    results: ResultsWriter,
-) -> Run:
-    """Store a result and return its row. If it cannot be processed, store the run as failed."""
-    try:
-        measured = with_surveyed_links(run.config, measured, suite.survey)
-        row = row_of(suite, run, measured, provenance)
-        results.save_evidence(run.run_id, measured.evidence)
-        results.save_run(row, measured.tables)
-    except OSError:  # Such as a full disk, on which no later run could be stored either.
-        raise
-    except Exception as error:
-        measured = measured.discarded(failure(error).outcome)
-        row = row_of(suite, run, measured, provenance)
-        results.save_evidence(run.run_id, measured.evidence)
-        results.save_run(row, measured.tables)
-    return row
+    def _discarded(self, ended: Ended, reason: str) -> tuple[Ended, Run]:
+        result: RunResult = ended.result.discarded(reason)
+        return Ended(ended.run, result), row_of(
+            self._plan.suite, ended.run, result, self._provenance
+        )

@@ -33,13 +33,14 @@ from experiments.analysis.estimates.estimate import is_at_most
 from experiments.analysis.estimates.points import summarise
 from experiments.errors import InputError
 from experiments.runner.plan import Forecast, Plan, StagedPlan
+from experiments.runner.review import rows_of
 from experiments.runner.search.equal_load import EqualLoadPlan
 from experiments.runner.search.peak_search import with_points
-from experiments.runner.suite_plan import plan_of, resolved, rows_of
+from experiments.runner.suite_plan import SuitePlan, resolved
 from experiments.schema.measures import THROUGHPUT
 from experiments.schema.rows import Point
 from experiments.schema.validity import is_valid_run
-from experiments.storage.answers import Answers
+from experiments.storage.history import History
 from experiments.storage.store import ResultsWriter
 from experiments.suite import RunSpec, Suite, repeats
 from experiments.suite.run_config import RunConfig, Value
@@ -120,10 +121,10 @@ class TuningPlan(StagedPlan):
         results: ResultsWriter,
         on_trial: Callable[[TuningSearch], None],
     ) -> None:
-        super().__init__(searches[0].suite, self._rounds())
+        super().__init__(searches[0].suite, self._passes())
         self._searches = searches
         self._results = results
-        self._is_resumed = bool(results.outcomes())
+        self._is_resumed = bool(results.history.rows)
         self._on_trial = on_trial
         self._unchosen = [search.trials_max for search in searches]
 
@@ -135,17 +136,27 @@ class TuningPlan(StagedPlan):
             middle = {key: values[len(values) // 2] for key, values in suite.axes.items()}
             sample = RunSpec(f"unchosen-{index}", _point_with(suite, middle), repeat=0)
             if suite.load:
-                of_trial = EqualLoadPlan(_rate_search(suite, middle), Answers()).forecast()
+                of_trial = EqualLoadPlan(_rate_search(suite, middle), History()).forecast()
             else:
                 of_trial = [Forecast(sample, may_be_stored=self._is_resumed)] * suite.repeats_min
             forecast += trials * of_trial
         return forecast
 
+    def _passes(self) -> Iterator[Plan]:
+        """Yield all rounds, and again if a growing cluster has left the early trials misplaced."""
+        history = self._results.history
+        seen = set(history.misplaced_ids)
+        yield from self._rounds()
+        while not history.misplaced_ids <= seen:
+            seen |= history.misplaced_ids
+            self._unchosen = [search.trials_max for search in self._searches]
+            yield from self._rounds()
+
     def _rounds(self) -> Iterator[Plan]:
         for index, search in enumerate(self._searches):
             suite = search.suite
             sampler = _Sampler(suite)
-            search.trials.clear()  # An earlier plan may have left misplaced trials.
+            search.trials.clear()
             while size := min(search.round_size, self._unchosen[index]):
                 self._unchosen[index] -= size
                 choices = [sampler.choose() for _ in range(size)]
@@ -160,20 +171,20 @@ class TuningPlan(StagedPlan):
 
     def _at_given_loads(self, suite: Suite, choices: Sequence[dict[str, Value]]) -> _Round:
         points = [_point_with(suite, settings) for settings in choices]
-        yield plan_of(with_points(_with_protocol_axis(suite), points), self._results)
+        yield SuitePlan(with_points(_with_protocol_axis(suite), points), self._results)
         return self._medians(suite, points)
 
     def _at_highest_rates(self, suite: Suite, choices: Sequence[dict[str, Value]]) -> _Round:
         (settings,) = choices
         sweep = _rate_search(suite, settings)
-        yield plan_of(sweep, self._results)
+        yield SuitePlan(sweep, self._results)
         loads = sorted(resolved(sweep, self._results).points(), key=attrgetter("arrival_rate_rps"))
         curve = Curve(self._medians(suite, loads))
         met = curve.within(suite.p99_ms_max).met
         return [met] if met else curve.sustained[:1] or summarise([[]])
 
     def _medians(self, suite: Suite, points: Sequence[RunConfig]) -> Sequence[Point]:
-        rows_by_point = [rows_of(repeats(suite, point), self._results) for point in points]
+        rows_by_point = [rows_of(repeats(suite, point), self._results.history) for point in points]
         return summarise([list(filter(is_valid_run, rows.values())) for rows in rows_by_point])
 
 

@@ -116,6 +116,14 @@ class Run(RunOrPoint):
     run_id: str
     seed: int
     repeat: int
+    question_id: str
+    settings_id: str
+    attempt: int
+    round: int
+    badness: float
+    verdict: str
+    reason: str
+    retry_reason: str
     former_rate: float
     in_last_suite: NotRequired[bool]
     outcome: str

@@ -31,7 +31,7 @@ from experiments.storage.atomic_files import is_inside, replace_file
 from experiments.storage.generated_files import Output
 from experiments.storage.importer.records import SETTLED_FILE
 from experiments.storage.journal import JOURNAL_FILE
-from experiments.storage.record import RECORD_FILE, with_edited_content
+from experiments.storage.record import RECORD_FILE, encode_record
 from experiments.storage.redaction import Redaction
 from experiments.storage.reproduction_files import COMMANDS, MESSAGES, OPTIONS_FILE, SCORECARD
 from experiments.storage.store import RUNS_FILE, SUITE_FILE
@@ -141,6 +141,8 @@ def _suite_files(folder: Path, root: Path, command: str) -> Files:
         **{path: path.read_bytes() for path in texts if path.is_file()},
         **store.read_measurement_files(folder),
     }
+    if record := store.stored_record(folder):  # It may come from the spare.
+        contents[folder / RECORD_FILE] = encode_record(record)
     return {_name(path, root): content for path, content in contents.items()}
 
 
@@ -169,7 +171,7 @@ def _redacted(files: Files, redaction: Redaction) -> Files:
     for name in names:
         content = _decode(name, files[name])
         if Path(name).name == RECORD_FILE:
-            redacted[name] = with_edited_content(files[name], redaction.text)
+            redacted[name] = store.with_edited_record(files[name], redaction.text)
         elif isinstance(content, str):
             text = redaction.text(content)
             is_suite = Path(name).name == SUITE_FILE

@@ -15,7 +15,7 @@ from actors.services.kv_filling import starts_empty
 from experiments.storage import store
 from experiments.storage.importer.revisions import Revision
 from experiments.storage.importer.suites import former_defaults, split_revision
-from experiments.storage.record import Record, read_record
+from experiments.storage.record import Record
 from experiments.storage.table_files import ResultsError
 from experiments.suite import Suite, default_settings, parse
 from experiments.suite.defaults import defaults_with
@@ -32,7 +32,7 @@ def restate(
     """
     document, revision = split_revision(text, document)
     is_in_folder = path.name == store.SUITE_FILE
-    record = read_record(path.parent) if is_in_folder else None
+    record = store.stored_record(path.parent) if is_in_folder else None
     # The first release marked its suite in no way, so only its runs tell that it is stored.
     if not (revision or record or (is_in_folder and path.with_name(store.RUNS_FILE).is_file())):
         return document
@@ -46,7 +46,7 @@ def restate(
 def suite_to_rerun(folder: Path) -> Suite:
     """Return a folder's restated suite, whose settings are not checked. Raise ValueError."""
     document, revision = store.read_suite_file(folder)
-    changed = _changed_defaults(read_record(folder))
+    changed = _changed_defaults(store.stored_record(folder))
     try:
         suite = _restated(msgspec.convert(document, Suite), revision, changed)
         return suite if suite.chosen else _as_it_ran(suite)

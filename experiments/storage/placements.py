@@ -9,6 +9,7 @@ import pandas as pd
 
 from experiments.schema.points import POINT, varying
 from experiments.schema.real_hosts import on_real_hosts
+from experiments.schema.rows import Run
 from experiments.schema.validity import is_valid
 
 MISPLACED = "its hosts shared Ray nodes, while the hosts of another repeat did not"
@@ -50,19 +51,11 @@ def misplaced_ids(placed: pd.DataFrame) -> set[str]:
     return run_ids
 
 
-def superseded_ids(old: pd.DataFrame, new: pd.DataFrame) -> set[str]:
-    """Return the ids of the valid `old` runs that `new` has retried with a better placement."""
-    if old.empty:
-        return set()
-    better = placed_runs(new)
-    pairs = better[are_hosts_apart(better)].merge(
-        old.loc[is_valid(old), ["run_id", "nodes", "clients_apart"]],
-        on="run_id",
-        suffixes=("", "_old"),
-    )
-    has_more_nodes = pairs["nodes"] > pairs["nodes_old"]
-    has_moved_clients = pairs["clients_apart"] > pairs["clients_apart_old"]
-    return set(pairs.loc[has_more_nodes | has_moved_clients, "run_id"])
+def is_better_placed(new: Run, old: Run) -> bool:
+    """Return whether a valid attempt on unmodelled hosts had the nodes that another one lacked."""
+    has_more = new["nodes"] > old["nodes"] or new["clients_apart"] > old["clients_apart"]
+    is_apart = new["nodes"] >= new["replicas"]
+    return has_more and is_apart and not placed_runs(pd.DataFrame([new])).empty
 
 
 def invalidate_misplaced(runs: pd.DataFrame) -> pd.DataFrame:

@@ -1,31 +1,29 @@
-"""A result folder's record of what counts: the code that began it, and its accepted runs.
+"""A result folder's record: what concerns the whole folder, and not one of its rows.
 
-The runner writes the record when it decides, and readers only select from it. Invariants:
-
-- Every stored run is *accepted*, unless the record names its replacement and the reason.
-- The record is written before the row that it concerns. A replacement takes effect once the
-  replacing run has a row, so a crash between the two writes hides nothing.
-- A record that fails its digest is never used. The importer then derives one from the rows.
+The record is written twice, so that damage to one file changes no result. A file whose content
+fails its digest is never used. The digest ignores how the JSON is formatted.
 """
 
-from collections.abc import Callable, Collection
+import json
+import os
+from collections.abc import Callable
 from contextlib import suppress
-from enum import Enum
 from pathlib import Path
-from typing import Literal, Self
+from typing import Any, Literal, Self
 
 import msgspec
-from msgspec.structs import asdict, replace
+from msgspec.structs import asdict
 
+from actors.notation.text_files import SIDE_FILE
 from experiments import __version__
-from experiments.storage.atomic_files import replace_file
+from experiments.storage.atomic_files import replace_files
 from experiments.storage.measuring_code import digest_on_disk
-from experiments.storage.side_files import read_side_file
 from experiments.storage.table_files import digest
 from experiments.suite.definition import Survey
 from experiments.suite.run_config import RunConfig, Value
 
 RECORD_FILE = "record.json"
+SPARE_FILE = ".record.json"
 
 Unfinished = Literal["", "run", "tune"]
 """The command that has questions left to answer, or "" once it has tried all its runs."""
@@ -36,7 +34,7 @@ class Code(msgspec.Struct, frozen=True):
 
     release: str
     digest: str = ""
-    """The digest of the measuring code; empty for the releases that wrote no record."""
+    """The digest of the code that measures and plans; empty if no record tells it."""
 
     @classmethod
     def installed(cls) -> Self:
@@ -51,31 +49,12 @@ class Code(msgspec.Struct, frozen=True):
         return f"Paxoscope {self.release}" if self.release else "an earlier release"
 
     def is_same(self, other: Code) -> bool:
-        """Return whether two programs may share a folder, as all releases up to 1.2 did."""
+        """Return whether two programs may share a folder. Without digests, nothing forbids it."""
         return self == other or not (self.digest or other.digest)
 
 
-class Reason(Enum):
-    """Why a run was replaced."""
-
-    TRIAL = "it was a trial of a peak search"
-    REMEASURED = "its question was measured again with other settings"
-    DISTURBED = "it was measured several times on a busy machine, and another attempt was kept"
-    ENDED_EARLY = "it ended early, and has a full-length twin"
-    DUPLICATE = "a later simulation had the same settings and seed"
-    FORMER_RATE = "a release up to 1.2 chose other request rates"
-
-
-class Replacement(msgspec.Struct, frozen=True, omit_defaults=True):
-    """The fate of a run that stays stored, but no longer counts."""
-
-    reason: Reason
-    by: str = ""
-    """The id of the run that took its place, if any."""
-
-
 class Record(msgspec.Struct, frozen=True):
-    """What the runner has decided about a folder."""
+    """The code that began a folder, and the state of its last suite."""
 
     code: Code
     unfinished: Unfinished = ""
@@ -87,67 +66,47 @@ class Record(msgspec.Struct, frozen=True):
     """The default of each setting in `code`, which applies wherever the suite is silent."""
     asked: frozenset[str] = frozenset()
     """The runs that answer the last suite's questions, including those that are only planned."""
-    replaced: dict[str, Replacement] = {}
-    """The runs that are not accepted, by run_id."""
+    for_importer: dict[str, dict[str, str]] | msgspec.UnsetType = msgspec.field(
+        default=msgspec.UNSET, name="replaced"
+    )
+    """What `importer.attempts` needs for rows without a verdict. A fetched folder keeps it."""
 
     @classmethod
     def begun_by(cls, code: Code) -> Self:
         """Return the record of a folder without runs."""
         return cls(code, defaults=asdict(RunConfig()))
 
-    def in_effect(self, stored_ids: Collection[str]) -> Self:
-        """Return the record without the replacements by runs that have no row."""
-        replaced = {
-            run_id: replacement
-            for run_id, replacement in self.replaced.items()
-            if not replacement.by or replacement.by in stored_ids
-        }
-        return replace(self, replaced=replaced)
 
-    def accepted_for(self, run_id: str) -> str:
-        """Return the id of the accepted run that stands for a run, or "" if none does."""
-        for _ in self.replaced:  # No chain of replacements is longer.
-            if run_id not in self.replaced:
-                break
-            run_id = self.replaced[run_id].by
-        return run_id
+def content_digest(document: object) -> str:
+    """Return a digest of decoded JSON, whatever its key order and the form of its numbers."""
+    with_floats = json.loads(json.dumps(document), parse_int=float)
+    return digest(json.dumps(with_floats, sort_keys=True).encode())
 
 
-class _Signed(msgspec.Struct):
-    digest: str
-    record: msgspec.Raw
-
-    @property
-    def is_intact(self) -> bool:
-        return self.digest == digest(bytes(self.record))
-
-
-def read_record(folder: Path) -> Record | None:
-    """Return a folder's record, or None if it is missing or damaged."""
-    signed = read_side_file(folder, RECORD_FILE, _Signed)
-    with suppress(ValueError, RecursionError):
-        if signed and signed.is_intact:
-            return msgspec.json.decode(signed.record, type=Record)
+def read_record(path: Path, *digests: Callable[[Any], str]) -> Record | None:
+    """Return the record in a file, or None unless its digest is one of `digests` of its content."""
+    if os.path.isfile(path) and not os.path.islink(path):  # Reading a pipe would block.
+        with suppress(OSError, ValueError):
+            return decode_record(SIDE_FILE.read(path), *digests)
     return None
 
 
-def encode_record(record: Record) -> bytes:
-    """Return the content of `RECORD_FILE`."""
-    return _signed(msgspec.json.encode(record, order="deterministic"))
+def decode_record(content: bytes, *digests: Callable[[Any], str]) -> Record | None:
+    """Return the record in a file's content, as `read_record` does."""
+    with suppress(ValueError, RecursionError, TypeError, KeyError):
+        signed = json.loads(content)
+        if any(each(signed["record"]) == signed["digest"] for each in digests):
+            return msgspec.convert(signed["record"], Record)
+    return None
 
 
-def with_edited_content(file: bytes, edit: Callable[[str], str]) -> bytes:
-    """Return a `RECORD_FILE` whose JSON text is edited. A damaged one becomes empty."""
-    with suppress(ValueError, RecursionError):
-        if (signed := msgspec.json.decode(file, type=_Signed)).is_intact:
-            return _signed(edit(bytes(signed.record).decode()).encode())
-    return b""
-
-
-def _signed(content: bytes) -> bytes:
-    return msgspec.json.encode(_Signed(digest(content), msgspec.Raw(content))) + b"\n"
+def encode_record(record: Record, edit: Callable[[str], str] = str) -> bytes:
+    """Return the content of `RECORD_FILE`. `edit` may first change the record's JSON text."""
+    document = json.loads(edit(msgspec.json.encode(record, order="deterministic").decode()))
+    return msgspec.json.encode({"digest": content_digest(document), "record": document}) + b"\n"
 
 
 def write_record(folder: Path, record: Record) -> None:
-    """Replace a folder's record. Raise OSError."""
-    replace_file(folder / RECORD_FILE, encode_record(record))
+    """Replace a folder's record, and then its spare. Raise OSError."""
+    content = encode_record(record)
+    replace_files({folder / name: content for name in (RECORD_FILE, SPARE_FILE)}, folder)

@@ -1,10 +1,10 @@
-"""A result folder: one row for each run, and the measurements of each run over time.
+"""A result folder: one row for each attempt at a run, and its measurements over time.
 
     suite.toml                   the suite as last run, overrides included
     protocols.json               labels, colours and papers of a user's protocols, if they have any
     notes.json                   the user's title and note, and the sweep that this one reruns
-    record.json                  the code that began the folder, and which runs count
-    runs.parquet                 one row for each run
+    record.json                  the code that began the folder, and the state of its last suite
+    runs.parquet                 one row for each attempt at a run
     timeline/<run_id>.parquet    requests by client actor and time bin
     latency/<run_id>.parquet     latency histograms by client actor, bin and bucket
     service/<run_id>.parquet     the same for service times (since sending), open-loop clients only
@@ -13,12 +13,11 @@
     phases/<run_id>.parquet      latency breakdown by serving host; older runs have no such file
     placement/<run_id>.parquet   each actor's Ray node; simulated and older runs have no such file
     unsafe/<run_id>/             an unsafe run's history and the logs of real hosts
-    replaced/<run_id>/           the row and tables of a misplaced run that was repeated
     report.html, paper/          what `paxoscope report` and `paxoscope paper` write
     runs.journal                 the latest rows of a sweep, at most 1 in 9, until they are moved
     progress.json                the progress of a sweep; a stale one belongs to a killed sweep
 
-Each attempt at a disturbed run is stored like a run, under an id of its own (see `attempts`).
+Each attempt has a run_id of its own, so nothing is overwritten. `counting` says which count.
 
 A run's tables are on disk before its row is written. So a run has a row and all its measurements,
 or none of them, even after a power cut. The row has the digest of each table, and a table
@@ -30,10 +29,11 @@ new rows to the *journal*, and merges them into runs.parquet from time to time. 
 both.
 """
 
+import logging
 import os
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, suppress
-from functools import cached_property, partial
+from functools import cached_property, lru_cache, partial
 from itertools import chain, zip_longest
 from pathlib import Path
 from typing import Any, Self
@@ -49,37 +49,41 @@ from experiments.metrics.failover import without_rounding_errors
 from experiments.metrics.window_latency import PERCENTILES
 from experiments.schema.measures import MEASURES
 from experiments.schema.peak_roles import TRIAL
-from experiments.schema.questions import Question
+from experiments.schema.questions import Question, settings_id
 from experiments.schema.rows import IN_LAST_SUITE, Run, runs_in
 from experiments.schema.tables import REVISION, TABLES
-from experiments.schema.validity import OK, is_valid
-from experiments.storage import journal, presentations
-from experiments.storage.acceptance import Acceptance
-from experiments.storage.answers import Answers
+from experiments.schema.validity import is_valid
+from experiments.storage import counting, journal, presentations
 from experiments.storage.atomic_files import make_folder, replace_file, replace_files
-from experiments.storage.attempts import Attempts, as_planned, planned_id
 from experiments.storage.derived_costs import with_derived_costs
 from experiments.storage.generated_files import back_up
+from experiments.storage.history import History
+from experiments.storage.importer import attempts as earlier_attempts
 from experiments.storage.importer import rows as earlier_rows
 from experiments.storage.importer.annotations import with_annotations, with_undecided_reasons
-from experiments.storage.importer.attempts import with_visible_violations
 from experiments.storage.importer.bottlenecks import with_bottlenecks
 from experiments.storage.importer.records import (
+    RECORD_DIGESTS,
     SETTLED_FILE,
     UNFINISHED_FILE,
+    effect_of_lost_record,
     imported_record,
+    is_outdated,
     marked_state,
 )
 from experiments.storage.importer.revisions import Revision, revision_of
 from experiments.storage.importer.suites import OLD_DIGEST_PREFIX, split_revision
 from experiments.storage.journal import JOURNAL_FILE, Journal, Row
 from experiments.storage.other_hardware import invalidate_other_hardware
-from experiments.storage.placements import invalidate_misplaced, misplaced_ids, placed_runs
+from experiments.storage.placements import invalidate_misplaced
 from experiments.storage.record import (
     RECORD_FILE,
+    SPARE_FILE,
     Code,
     Record,
     Unfinished,
+    decode_record,
+    encode_record,
     read_record,
     write_record,
 )
@@ -104,7 +108,6 @@ RUNS_FILE = "runs.parquet"
 SUITE_FILE = "suite.toml"
 REPORT_FILE = "report.html"
 EVIDENCE_FOLDER = "unsafe"
-REPLACED_FOLDER = "replaced"
 
 REPRODUCTION_MARK = "kind.json"
 """The file by which a folder is known as a reproduction, whose command runs its subfolders."""
@@ -142,9 +145,16 @@ _CHECKSUM_COLUMNS = ("run_id", "checksums")
 
 _SUITE_DIGEST_PREFIX = "# digest of the suite: "
 
+_log = logging.getLogger(__name__)
+
 
 class FolderInUse(ResultsError):  # noqa: N818 # The world's state, not an error of the program.
     """Another process is writing into a result folder."""
+
+    @classmethod
+    def of(cls, folder: Path) -> Self:
+        """Return the error about a folder."""
+        return cls(f"{folder}: another sweep is writing here")
 
 
 # --- Reading ------------------------------------------------------------------------------------
@@ -162,7 +172,7 @@ def result_folder(path: str | Path) -> Path:
 
 
 def read_runs(folder: str | Path) -> pd.DataFrame:
-    """Return the accepted runs, with the column `IN_LAST_SUITE`. Raise ResultsError.
+    """Return the runs that count, with the column `IN_LAST_SUITE`. Raise ResultsError.
 
     A misplaced repeat counts as failed, and a run on other hardware as invalid. Invalid trials are
     returned too, because they cast doubt on their peak.
@@ -170,10 +180,12 @@ def read_runs(folder: str | Path) -> pd.DataFrame:
     folder = result_folder(folder)
     table = all_runs(folder)
     record = record_of(folder, table)  # Read last, so that it covers all these rows.
-    table = invalidate_misplaced(table)
-    table = invalidate_other_hardware(table, record.asked - record.replaced.keys())
-    is_invalid_trial = (table["peak_role"] == TRIAL) & ~is_valid(table)
-    table = table[~table["run_id"].isin(record.replaced) | is_invalid_trial].reset_index(drop=True)
+    rows = runs_in(table[list(counting.COLUMNS)])
+    counted = counting.counted_ids(rows)
+    is_kept = table["run_id"].isin({row["run_id"] for row in counting.kept_attempts(rows)})
+    table = invalidate_other_hardware(invalidate_misplaced(table), record.asked & counted)
+    is_invalid_trial = is_kept & (table["peak_role"] == TRIAL) & ~is_valid(table)
+    table = table[table["run_id"].isin(counted) | is_invalid_trial].reset_index(drop=True)
     return table.assign(**{IN_LAST_SUITE: table["run_id"].isin(record.asked)})
 
 
@@ -184,13 +196,31 @@ def asked_runs(folder: str | Path) -> pd.DataFrame:
 
 
 def stored_record(folder: Path) -> Record | None:
-    """Return a folder's intact record, unless a release without records has written there since."""
-    record = read_record(folder)
+    """Return a folder's record or else its spare, if one is intact and up to date."""
+    record = _intact_record(folder)
     with suppress(OSError, ValueError):
-        last_lines = STORED_SUITE.read(folder / SUITE_FILE).splitlines()[-1:]
-        if any(line.startswith(OLD_DIGEST_PREFIX.encode()) for line in last_lines):
-            return record if record and not record.code.digest else None
+        if record and is_outdated(record, STORED_SUITE.read(folder / SUITE_FILE)):
+            return None
     return record
+
+
+def _intact_record(folder: Path) -> Record | None:
+    if record := read_record(folder / RECORD_FILE, *RECORD_DIGESTS):
+        return record
+    if spare := read_record(folder / SPARE_FILE, *RECORD_DIGESTS):
+        _warn_of_lost_record(folder.absolute(), f"its spare {SPARE_FILE} is used")
+    return spare
+
+
+@lru_cache(maxsize=1024)  # A command reads a folder many times.
+def _warn_of_lost_record(folder: Path, effect: str) -> None:
+    _log.warning("%s is damaged or missing, so %s.", folder / RECORD_FILE, effect)
+
+
+def with_edited_record(content: bytes, edit: Callable[[str], str]) -> bytes:
+    """Return a `RECORD_FILE` whose JSON text is edited. A damaged one becomes empty."""
+    record = decode_record(content, *RECORD_DIGESTS)
+    return encode_record(record, edit) if record else b""
 
 
 def record_of(folder: Path, table: pd.DataFrame | None = None) -> Record:
@@ -198,9 +228,11 @@ def record_of(folder: Path, table: pd.DataFrame | None = None) -> Record:
 
     Pass its `all_runs` as `table`, if they are at hand.
     """
-    table = all_runs(folder) if table is None else table
     if record := stored_record(folder):
-        return record.in_effect(set(table["run_id"]))
+        return record
+    table = all_runs(folder) if table is None else table
+    if effect := effect_of_lost_record(table):
+        _warn_of_lost_record(folder.absolute(), effect)
     suite, revision = None, None
     with suppress(ValueError):  # The runs can be read without their suite.
         document, revision = read_suite_file(folder)
@@ -221,8 +253,6 @@ def files_without_record(
 
 def unfinished_command(folder: Path) -> Unfinished:
     """Return the command that is running in a result folder or has stopped early, or ""."""
-    if record := stored_record(folder):
-        return record.unfinished
     with suppress(ResultsError):
         return record_of(folder).unfinished
     return marked_state(folder)
@@ -241,7 +271,7 @@ def sweeps_in(folder: Path) -> list[Path]:
 
 def code_of(folder: Path) -> Code:
     """Return the code that began a result folder with runs. Raise ResultsError."""
-    return (stored_record(folder) or record_of(folder)).code
+    return record_of(folder).code
 
 
 def other_code(folder: Path) -> Code | None:
@@ -269,9 +299,13 @@ def all_runs(folder: str | Path) -> pd.DataFrame:
         raise ResultsError(f"{path}: invalid run_id")
     table = without_rounding_errors(earlier_rows.with_former_values(table))
     table = with_annotations(with_undecided_reasons(table))
-    table = with_visible_violations(table)
+    table = earlier_attempts.with_visible_violations(table)
     presentations.load(folder)  # The labels and colours of the user's protocols.
-    return with_bottlenecks(_in_normal_form(with_derived_costs(table, folder)))
+    table = with_bottlenecks(_in_normal_form(with_derived_costs(table, folder)))
+    if not earlier_attempts.lacks_verdicts(table):
+        return table
+    record = stored_record(folder)  # Read last, so that it covers all these rows.
+    return earlier_attempts.with_verdicts(table, record)
 
 
 def _in_normal_form(table: pd.DataFrame) -> pd.DataFrame:
@@ -400,7 +434,7 @@ def read_suite_file(folder: str | Path) -> tuple[dict[str, Any], Revision | None
         if with_new_digest(text).strip() != text.strip():
             raise ValueError("damaged, or changed since the suite was run; run the suite again")
         document, revision = split_revision(text, read_toml(text))
-    if (record := read_record(folder)) and record.survey:
+    if (record := _intact_record(folder)) and record.survey:
         # Through TOML, so that it has lists like the rest, and equals a stored copy of itself.
         document["survey"] = msgspec.toml.decode(msgspec.toml.encode(record.survey))
     return document, revision
@@ -427,22 +461,25 @@ def checksums(files: Mapping[str, bytes]) -> str:
 
 
 def read_measurement_files(folder: str | Path) -> dict[Path, bytes]:
-    """Return the files of the `TABLES` of all runs; raises ResultsError if one is damaged."""
+    """Return the intact files of the `TABLES`. Raise ResultsError for a kept attempt's damage."""
     folder = result_folder(folder)
-    checksums_by_run = _checksums_by_run(_read_runs(folder, _CHECKSUM_COLUMNS))
-    return {
-        path: read_file(path, folder, expected_digest)
-        for run_id, run_checksums in checksums_by_run.items()
-        for path, expected_digest in _table_paths_and_digests(folder, run_id, run_checksums)
-    }
+    rows = runs_in(all_runs(folder))
+    kept_ids = {row["run_id"] for row in counting.kept_attempts(rows)}
+    files = {}
+    for row in rows:
+        for path, expected_digest in _table_paths_and_digests(folder, row):
+            try:
+                files[path] = read_file(path, folder, expected_digest)
+            except ResultsError:
+                if row["run_id"] in kept_ids:
+                    raise
+    return files
 
 
-def _table_paths_and_digests(
-    folder: Path, run_id: str, run_checksums: str | None
-) -> Iterator[tuple[Path, str]]:
-    """Yield the path of each table of a run, and its digest, given the `checksums` of the run."""
-    for name, table_digest in digests_of(run_checksums).items():
-        yield table_path(folder, name, run_id), table_digest
+def _table_paths_and_digests(folder: Path, row: Run) -> Iterator[tuple[Path, str]]:
+    """Yield the path of each table of a run, and its digest."""
+    for name, table_digest in digests_of(row["checksums"]).items():
+        yield table_path(folder, name, row["run_id"]), table_digest
 
 
 def _checksums_by_run(runs: pa.Table) -> dict[str, str | None]:
@@ -457,20 +494,38 @@ def _checksums_by_run(runs: pa.Table) -> dict[str, str | None]:
 # --- Writing ------------------------------------------------------------------------------------
 
 
+def typed_tables(tables: Mapping[str, pd.DataFrame]) -> dict[str, pd.DataFrame]:
+    """Return a run's tables, those of `TABLES` with the types in which they are stored."""
+    typed = dict(tables)
+    for name in TABLES.keys() & tables.keys():
+        table, columns = tables[name].drop(columns="run_id", errors="ignore"), TABLES[name]
+        assert list(table.columns[: len(columns)]) == list(columns), table.columns
+        typed[name] = table.astype(columns).copy()  # As one block: pandas warns of many.
+    return typed
+
+
+def encode_tables(run_id: str, typed: Mapping[str, pd.DataFrame]) -> dict[str, bytes]:
+    """Return the file of each of a run's `TABLES`, given its `typed_tables`."""
+    tables = {name: arrow(typed[name]) for name in TABLES if name in typed}
+    return {
+        name: encode(
+            table.add_column(0, "run_id", pa.array([run_id] * len(table), pa.large_string()))
+        )
+        for name, table in tables.items()
+    }
+
+
 class StoredRuns:
     """The runs from which a suite resumes in a folder. It is empty until `load` is called."""
 
     def __init__(self, folder: str | Path, suite: Suite) -> None:
         self.folder = Path(folder)
         self._suite = suite
-        self._merged_table = pa.table({"run_id": pa.array([], pa.string())})  # runs.parquet.
-        self._journal_rows: dict[str, Row] = {}  # The rows in the journal, by run_id.
+        self._loaded = pd.DataFrame()
+        """The `all_runs` that the folder had when it was opened."""
         self._has_tables = False
         self._stored_record: Record | None = None
         """The record of a folder that has runs."""
-        self.attempts = Attempts()
-        self._measured_now: set[str] = set()
-        """The planned ids of the runs that were stored since the folder was opened."""
 
     def load(self) -> Self:
         """Read the folder without locking it. Raise ResultsError if it holds something else."""
@@ -479,10 +534,11 @@ class StoredRuns:
             self._load_runs()
         return self
 
-    @property
-    def reference_rate_rps(self) -> float:
-        """The request rate at which the folder compares latency, or 0."""
-        return self._stored_record.reference_rate_rps if self._stored_record else 0.0
+    @cached_property
+    def history(self) -> History:
+        """The stored attempts. Their `own_files` has the digests, as in their settings."""
+        rows = (row | {"own_files": row["own_digests"]} for row in runs_in(self._loaded))
+        return History(rows, self._stored_record.reference_rate_rps if self._stored_record else 0.0)
 
     def _refuse_user_files(self) -> None:
         is_result_folder = (self.folder / SUITE_FILE).is_file()
@@ -495,90 +551,35 @@ class StoredRuns:
             reason = f"holds your own {SUITE_FILE}, which would be replaced"
             raise ResultsError(f"{self.folder}: {reason}; choose another folder")
 
-    def _load_runs(self) -> bool:
-        """Load the stored rows, and return whether the suite changes their precision."""
+    def _load_runs(self) -> None:
         self._has_tables = any((self.folder / name).is_dir() for name in TABLES)
         if not (self.folder / RUNS_FILE).is_file():
-            return False
-        table = all_runs(self.folder)
-        if other_suites := set(table["suite"]) - {self._suite.name}:
+            return
+        self._loaded = all_runs(self.folder)
+        if other_suites := set(self._loaded["suite"]) - {self._suite.name}:
             reason = f"holds results of the suite {other_suites.pop()}, not of {self._suite.name}"
             raise ResultsError(f"{self.folder}: {reason}; choose another folder")
-        self._stored_record = record_of(self.folder, table)
-        self.attempts = Attempts(runs_in(table[table["backend"] != "simulation"]))
-        # Confidence intervals depend on the precision that the suite asks for. So all rows get
-        # the precision of the suite that is run last.
-        self._merged_table = arrow(table.assign(precision=self._suite.precision))
-        return bool((table["precision"] != self._suite.precision).any())
-
-    def table(self) -> pd.DataFrame:
-        """Return the table of runs, which may have no rows."""
-        table = to_pandas(_upsert_rows(self._merged_table, self._journal_rows.values()))
-        return table if table.empty else _in_normal_form(table)
-
-    def rows(self) -> dict[str, Run]:
-        """Return the row of each run that has one, by run_id."""
-        return {run["run_id"]: run for run in runs_in(self.table())}
-
-    def answers(self, *, retries_trials: bool = False) -> Answers:
-        """Return the index of the runs that are not misplaced, with their kept attempts.
-
-        With `retries_trials`, it also lacks the failed trials, so that their searches continue.
-        """
-        table = self.table()
-        misplaced = set() if table.empty else misplaced_ids(placed_runs(table))
-        by_id = {row["run_id"]: row for row in runs_in(table)}
-        # A run keeps the position of its first attempt, since a search reads its runs in order.
-        kept_ids = map(self.attempts.kept_id, dict.fromkeys(map(planned_id, by_id)))
-        rows = [as_planned(by_id[run_id]) for run_id in kept_ids if run_id not in misplaced]
-        if retries_trials:
-            rows = [row for row in rows if row["outcome"] == OK or row["peak_role"] != TRIAL]
-        return Answers(rows, self.reference_rate_rps)
-
-    def awaits_attempt(self, run_id: str) -> bool:
-        """Return whether an earlier command has left a run disturbed, given its planned id."""
-        return run_id not in self._measured_now and self.attempts.is_disturbed(run_id)
-
-    def outcomes(self) -> dict[str, str]:
-        """Return the outcome of each run that has one, by run_id."""
-        return self._column("outcome")
-
-    def node_counts(self) -> dict[str, int]:
-        """Return the number of Ray nodes that each run's hosts used, by run_id."""
-        return self._column("nodes")
+        self._stored_record = record_of(self.folder, self._loaded)
 
     def usual_probes_ms(self) -> list[float]:
         """Return the `usual_probe_ms` of the runs with a soft quota."""
-        return [each for each in self._column("usual_probe_ms").values() if each and each > 0]
+        probes_ms = (row["usual_probe_ms"] for row in self.history.rows.values())
+        return [each for each in probes_ms if each > 0]
 
-    def _column(self, key: str) -> dict[str, Any]:
-        if not self._merged_table.num_rows:
-            return {}
-        run_ids = self._merged_table["run_id"].to_pylist()
-        values = self._merged_table[key].to_pylist()
-        recent = {run_id: row[key] for run_id, row in self._journal_rows.items()}
-        return dict(zip(run_ids, values, strict=True)) | recent
-
-    def damaged(self, run_ids: Iterable[str]) -> dict[str, Path]:
-        """Return the path of one damaged or missing table per affected run, by run_id.
+    def damaged_table(self, row: Run) -> Path | None:
+        """Return the path of a damaged or missing table of a stored attempt, if it has one.
 
         A job on a Ray cluster that continues a sweep has only the rows of earlier runs, and none of
         their tables. These runs count as intact.
         """
-        if not self._has_tables:
-            return {}
-        checksums_by_run = _checksums_by_run(self._merged_table)
-        checksums_by_run |= {run_id: row["checksums"] for run_id, row in self._journal_rows.items()}
-        damaged_paths = {}
-        for run_id in run_ids:
-            for path, expected_digest in _table_paths_and_digests(
-                self.folder, run_id, checksums_by_run[run_id]
-            ):
-                try:
-                    read_file(path, self.folder, expected_digest)
-                except ResultsError:
-                    damaged_paths[run_id] = path
-        return damaged_paths
+        for path, expected in (
+            _table_paths_and_digests(self.folder, row) if self._has_tables else ()
+        ):
+            try:
+                read_file(path, self.folder, expected)
+            except ResultsError:
+                return path
+        return None
 
 
 def lock(folder: Path, opened: ExitStack) -> Journal:
@@ -586,7 +587,7 @@ def lock(folder: Path, opened: ExitStack) -> Journal:
     try:
         return opened.enter_context(Journal(folder))
     except BlockingIOError as error:
-        raise FolderInUse(f"{folder}: another sweep is writing here") from error
+        raise FolderInUse.of(folder) from error
 
 
 class ResultsWriter(StoredRuns):
@@ -602,6 +603,8 @@ class ResultsWriter(StoredRuns):
         self.record = Record.begun_by(code or Code.installed())
         self._has_asked = False
         """Whether the record has the questions of the current suite."""
+        self._merged_table = pa.table({"run_id": pa.array([], pa.string())})  # runs.parquet.
+        self._journal_rows: list[Row] = []
         self._opened = ExitStack()
 
     def __enter__(self) -> Self:
@@ -616,7 +619,7 @@ class ResultsWriter(StoredRuns):
     def _prepare_folder(self) -> None:
         """Load the runs that the folder has already, and write its record and its suite."""
         path = self.folder / RUNS_FILE
-        has_new_precision = self._load_runs()
+        self._load_runs()
         if stored := self._stored_record:
             if not stored.code.is_same(self.record.code):
                 reason = f"holds runs of {stored.code.name}; choose another folder"
@@ -624,9 +627,17 @@ class ResultsWriter(StoredRuns):
             self.record = stored
             if not self._has_same_suite():  # Before the suite is replaced, in case of a crash.
                 self.record = replace(stored, unfinished="tune" if self._suite.is_tuned else "run")
-        elif begun := read_record(self.folder):
+        elif begun := _intact_record(self.folder):
             self.record = replace(self.record, unfinished=begun.unfinished)
         if path.is_file():
+            # Confidence intervals depend on the precision that the suite asks for. So all rows get
+            # the precision of the suite that is run last.
+            self._merged_table, precision = _read_runs(self.folder), self._suite.precision
+            if has_new_precision := (self._loaded["precision"] != precision).any():
+                self._loaded["precision"] = precision
+                self._merged_table = arrow(
+                    to_pandas(self._merged_table).assign(precision=precision)
+                )
             if self._journal.is_empty and not has_new_precision:
                 self._journal.follow(path.read_bytes())  # Its rows will extend this table.
             else:  # The precision has changed, or a killed sweep has left rows in the journal.
@@ -637,11 +648,6 @@ class ResultsWriter(StoredRuns):
         self.save_suite(self._suite)
         for name in TABLES:
             make_folder(self.folder / name)
-
-    @property
-    def reference_rate_rps(self) -> float:
-        """The request rate at which the folder compares latency, or 0."""
-        return self.record.reference_rate_rps
 
     def _has_same_suite(self) -> bool:
         with suppress(OSError, ValueError):
@@ -670,22 +676,25 @@ class ResultsWriter(StoredRuns):
         if record != self.record:
             write_record(self.folder, record)
             self.record = record
+        if "reference_rate_rps" in fields:
+            self.history.reference_rate_rps = record.reference_rate_rps
 
     def ask(self, runs: Collection[RunSpec]) -> None:
-        """Record that the suite asks the questions of these runs, which may be stored already."""
-        asked = set(self.record.asked if self._has_asked else ())
-        for run in runs:
-            asked.add(run.run_id)
-            if run.config.peak_role != TRIAL:
-                self._acceptance.reinstate(run.run_id)
-        for question in {Question.of(run.config) for run in runs}:
-            asked.update(self._acceptance.ids_at(question))
-        self._has_asked = True
-        self.decide(asked=frozenset(asked), replaced=dict(self._acceptance.replaced))
+        """Record that the suite asks the questions of these runs, which may be stored already.
 
-    @cached_property
-    def _acceptance(self) -> Acceptance:
-        return Acceptance(self.rows().values(), self.record.replaced)
+        Stored runs that differ from one of them only in their seed are further repeats of it.
+        """
+        asked = {*(self.record.asked if self._has_asked else ()), *(run.run_id for run in runs)}
+        if rows := self.history.rows:
+            questions = {Question.of_run(run).id for run in runs}
+            settings = {settings_id(run.config) for run in runs}
+            asked.update(
+                run_id
+                for run_id, row in rows.items()
+                if row["question_id"] in questions or row["settings_id"] in settings
+            )
+        self._has_asked = True
+        self.decide(asked=frozenset(asked))
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
         with self._opened:
@@ -696,30 +705,15 @@ class ResultsWriter(StoredRuns):
                 if kind is None:  # Otherwise, the first error matters. The journal has all rows.
                     raise
 
-    def id_for_result(self, run_id: str) -> str:
-        """Return the id under which to store a new result of a run, given its planned id.
-
-        That is a further attempt if the run is disturbed. A failed or damaged one is overwritten.
-        """
-        kept_id = self.attempts.kept_id(run_id)
-        if self.attempts.is_disturbed(run_id) and not self.damaged([kept_id]):
-            return self.attempts.unused_id(run_id)
-        return kept_id
-
     def save_run(self, row: Run, tables: Mapping[str, pd.DataFrame]) -> None:
-        """Write a run's `TABLES` under its run_id, then its row, which replaces an earlier one."""
-        files = {}
-        for name, columns in TABLES.items():
-            if name not in tables:
-                continue
-            table = tables[name].drop(columns="run_id", errors="ignore")
-            assert list(table.columns[: len(columns)]) == list(columns), table.columns
-            table = table.astype(columns).copy()  # As one block: pandas warns of many.
-            table.insert(0, "run_id", row["run_id"])
-            files[name] = encode(arrow(table))
-        if row["run_id"] not in self.record.asked:  # A search chooses one trial at a time.
-            self.decide(asked=self.record.asked | {row["run_id"]})
-        self.copy_run(row, files)
+        """Write an attempt's `TABLES` under its run_id, and then its row."""
+        self.save_files([(row, encode_tables(row["run_id"], typed_tables(tables)))])
+
+    def save_copy(self, source: Run, row: Run) -> None:
+        """Store a further attempt with the tables of a stored one. Raise ResultsError."""
+        names = digests_of(source["checksums"])
+        tables = {name: measurements(name, self.folder, [source["run_id"]]) for name in names}
+        self.save_run(self.history.numbered(row), tables)
 
     def save_evidence(self, run_id: str, files: Mapping[str, bytes]) -> None:
         """Write the files that an unsafe run keeps."""
@@ -728,48 +722,33 @@ class ResultsWriter(StoredRuns):
             make_folder(folder)
             replace_file(folder / name, content)
 
-    def copy_run(self, run: Run, files: Mapping[str, bytes]) -> None:
-        """Write the file of each of a run's `TABLES`, then what it replaces, and then its row."""
-        paths = {table_path(self.folder, name, run["run_id"]): files[name] for name in files}
-        self._keep_if_misplaced(run, paths)
-        replace_files(paths, self.folder)
-        row: Row = {**run, "checksums": checksums(files)}
-        self._acceptance.add(run)
-        if self._acceptance.replaced != self.record.replaced:
-            self.decide(replaced=dict(self._acceptance.replaced))
+    def save_files(self, attempts: Sequence[tuple[Run, Mapping[str, bytes]]]) -> None:
+        """Write the file of each table of some attempts, and then all their rows or none."""
+        history, runs = self.history, []
+        for run, files in attempts:
+            paths = {table_path(self.folder, name, run["run_id"]): files[name] for name in files}
+            replace_files(paths, self.folder)
+            runs.append(run | {"checksums": checksums(files)})
+        self.decide(asked=self.record.asked | {run["run_id"] for run in runs})
+        rows = list(map(earlier_attempts.as_stored, runs))
         # The journal may grow to an eighth of the table beyond `SMALL`. So a larger table is
         # rewritten less often, and the mean cost of saving a run stays constant.
         journal_rows_max = (self._merged_table.num_rows - SMALL) / 8
-        if len(self._journal_rows) < journal_rows_max:
-            self._journal.append(row)
-            self._journal_rows[row["run_id"]] = row
+        if len(rows) == 1 and len(self._journal_rows) < journal_rows_max:
+            self._journal.append(*rows)
+            self._journal_rows += rows
         else:
-            self._merge([row])
-        self.attempts.add(run)
-        self._measured_now.add(planned_id(run["run_id"]))
-
-    def _keep_if_misplaced(self, successor: Run, paths: Iterable[Path]) -> None:
-        """Copy a misplaced run to `REPLACED_FOLDER`, before its successor overwrites it."""
-        run_id = successor["run_id"]
-        existing = [path for path in paths if path.is_file()]
-        if not existing or not self.node_counts().get(run_id):  # New, failed or simulated.
-            return
-        table = self.table()
-        with_successor = pd.concat([table, pd.DataFrame([successor])], ignore_index=True)
-        if run_id in misplaced_ids(placed_runs(with_successor)):
-            folder = self.folder / REPLACED_FOLDER / run_id
-            make_folder(folder)
-            replace_file(folder / "run.parquet", encode(arrow(table[table["run_id"] == run_id])))
-            for path in existing:
-                replace_file(folder / f"{path.parent.name}.parquet", path.read_bytes())
+            self._merge(rows)
+        for run in runs:
+            history.add(run)
 
     def _merge(self, rows: Collection[Row]) -> None:
         """Rewrite runs.parquet with the rows of the journal and `rows`, and empty the journal."""
-        table = _upsert_rows(self._merged_table, [*self._journal_rows.values(), *rows])
+        table = _upsert_rows(self._merged_table, [*self._journal_rows, *rows])
         content = encode(table)
         replace_file(self.folder / RUNS_FILE, content)
         self._journal.follow(content)
-        self._merged_table, self._journal_rows = table, {}
+        self._merged_table, self._journal_rows = table, []
 
 
 def _protocol_names(suite: Suite) -> set[str]:
@@ -789,6 +768,6 @@ def _has_digest(path: Path) -> bool:
 def _first_user_file(folder: Path) -> str:
     """Return the name of something in a folder that a user has put there, or ""."""
     names = sorted(path.name for path in folder.iterdir())
-    own = RECORD_FILE if read_record(folder) else ""  # It is written before the suite.
+    own = RECORD_FILE if _intact_record(folder) else ""  # It is written before the suite.
     visible = (name for name in names if not name.startswith(".") and name != own)
     return next((name for name in visible if name.lower() not in _IGNORED_FILES), "")

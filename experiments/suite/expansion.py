@@ -1,7 +1,6 @@
 """Expands a suite into runs, and gives each run its id and its description.
 
-The id of a run is a hash of all that defines it. So a run whose id is in a result folder is not
-repeated.
+The id of a run is a hash of all that defines it. Further attempts at it add a suffix.
 """
 
 import hashlib
@@ -44,8 +43,6 @@ class RunSpec(NamedTuple):
     config: RunConfig
     """The settings, with the seed of this run."""
     repeat: int
-    full_length_id: str = ""
-    """The id of the same run with a fixed length, which may stand for this one."""
     has_final_windows: bool = False
     """Whether its planned windows are already chosen, so that it needs no pilots."""
     walk: WalkStart | None = None
@@ -64,7 +61,7 @@ def expand(suite: Suite) -> list[RunSpec]:
     """
     runs = {run.run_id: run for point in suite.points() for run in repeats(suite, point)}
     seed = suite.base.get("seed", RunConfig().seed)
-    return sorted(runs.values(), key=lambda run: (run.repeat, _digest([seed, run.run_id])))
+    return sorted(runs.values(), key=lambda run: (run.repeat, short_digest([seed, run.run_id])))
 
 
 def repeats(suite: Suite, point: RunConfig) -> list[RunSpec]:
@@ -78,12 +75,10 @@ def repeats(suite: Suite, point: RunConfig) -> list[RunSpec]:
 def run_of(suite: Suite, point: RunConfig, repeat: int = 0) -> RunSpec:
     """Return one repeat of a point of `suite`."""
     config = replace(point, seed=(point.seed + repeat) % SEEDS)
-    variants = config, replace(config, run_length="fixed")
-    ids = {each: _digest([suite.name, identity(each), repeat]) for each in set(variants)}
-    return RunSpec(ids[config], config, repeat, full_length_id=ids[variants[1]])
+    return RunSpec(short_digest([suite.name, identity(config), repeat]), config, repeat)
 
 
-def _digest(identity: list[object]) -> str:
+def short_digest(identity: list[object]) -> str:
     """Return 12 hexadecimal digits that stay the same between processes."""
     text = msgspec.json.encode(identity, order="sorted")
     return hashlib.blake2b(text, digest_size=6).hexdigest()

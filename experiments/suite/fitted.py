@@ -4,7 +4,7 @@ A run's `fitted` lists each such setting with the value that it replaced, as in 
 has the values that ran, and readers can still tell which rows the user asked to be alike.
 """
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from functools import cache
 
 from msgspec.structs import replace
@@ -22,9 +22,11 @@ def fit(config: RunConfig, changes: Mapping[str, Value]) -> RunConfig:
     return replace(changed, fitted=" ".join(pairs))
 
 
-def unfitted(config: RunConfig) -> RunConfig:
-    """Return a point as it was asked."""
-    return replace(config, **asked_values(config.fitted), fitted="") if config.fitted else config
+def unfitted(config: RunConfig, keys: Collection[str] | None = None) -> RunConfig:
+    """Return a point with the asked values of some settings, by default of all."""
+    asked = asked_values(config.fitted).items()
+    changes = {key: value for key, value in asked if keys is None or key in keys}
+    return fit(config, changes) if changes else config
 
 
 @cache

@@ -30,7 +30,7 @@ from experiments.runner.run_rows import row_of
 from experiments.runner.search.peak_search import PeakPlan
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.schema.rows import Run, cell
-from experiments.storage.answers import Answers
+from experiments.storage.history import History
 from experiments.suite import RunSpec, Suite, parse
 from experiments.suite.run_config import RunConfig
 
@@ -90,7 +90,7 @@ def search(task: tuple[int, str]) -> Found:
     started_s = time.process_time()
     base = {**draw(task[0]), "protocol": task[1], "backend": "simulation"}
     suite = parse({"name": "peaks", "peak": True, "loads_below_peak": 0, "base": base})
-    plan = PeakPlan(suite, Answers())
+    plan = PeakPlan(suite, History())
     (found,) = plan.searches
     while run := found.next:
         found.add(measure(suite, run))

@@ -280,7 +280,7 @@ def _save_rows(folder: Path, suite: Suite, runs: Sequence[RunSpec], first: Run) 
         ):
             patch.setattr(store, "replace_files", lambda *_: None)  # Its tables.
             for row in rows[-last:]:
-                writer.copy_run(row, files)
+                writer.save_files([(row, files)])
 
 
 def _read_tables(folder: Path, suite: Suite, runs: Sequence[RunSpec], tables: RunResult) -> None:

@@ -7,7 +7,7 @@ from msgspec.structs import asdict
 
 from experiments.model.capacity import batch_settings, request_bytes_in_batch
 from experiments.runner.search.peak_search import PeakPlan
-from experiments.storage.answers import Answers
+from experiments.storage.history import History
 from experiments.storage.journal import Row
 from experiments.suite import parse
 from experiments.suite.run_config import KINDS, config_of
@@ -19,7 +19,7 @@ from tests.properties.drawn import PATIENT, Draw, Settings, rate, row, steady
 def peak_of(settings: Settings) -> Row:
     base = settings | {"backend": "simulation"}
     suite = parse({"name": "laws", "peak": True, "loads_below_peak": 0, "base": base})
-    (search,) = PeakPlan(suite, Answers()).searches
+    (search,) = PeakPlan(suite, History()).searches
     while search.next:
         search.add(row(search.next.config, with_cause=True))
     return max((found for _, found in search.trials), key=lambda found: found["throughput_rps"])

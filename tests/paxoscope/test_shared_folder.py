@@ -11,7 +11,8 @@ from msgspec.structs import replace
 
 import paxoscope
 from actors.cluster.links import Link, Rate
-from experiments.storage.record import read_record, write_record
+from experiments.storage.record import write_record
+from experiments.storage.store import stored_record
 from experiments.suite import expand, load_suite
 from experiments.suite.definition import Survey
 
@@ -73,7 +74,7 @@ def test_the_report_of_a_cluster_with_surveyed_links_keeps_its_name(calls: Calls
     folder = shutil.copytree(calls.last.folder, tmp_path / "sweep")
     link = Link("192.0.2.1", (0, 1, 2), True, Rate(9.8), Rate(9.8), round_trip_ms=0.1)
     survey = Survey(can_pin=False, client_actors_max=1, links=(link,))
-    write_record(folder, replace(read_record(folder), survey=survey))
+    write_record(folder, replace(stored_record(folder), survey=survey))
     assert paxoscope.load(folder).report() == folder / "report.html"
 
 

@@ -17,7 +17,7 @@ from experiments.model.capacity import capacity
 from experiments.runner.execution import execute
 from experiments.runner.run_rows import row_of
 from experiments.runner.simulated.simulated_backend import simulate, simulate_with_cause
-from experiments.runner.sweep import pending_runs
+from experiments.runner.suite_plan import pending_runs
 from experiments.storage import store
 from experiments.storage.journal import Row
 from experiments.storage.store import ResultsWriter

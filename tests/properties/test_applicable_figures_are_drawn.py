@@ -15,7 +15,7 @@ from dashboards.figures.selection import figures
 from experiments.analysis.sweep import Sweep
 from experiments.errors import InputError
 from experiments.runner.simulated.simulated_backend import simulate
-from experiments.runner.suite_plan import plan_of
+from experiments.runner.suite_plan import SuitePlan
 from experiments.runner.sweep import RunResult, drive
 from experiments.storage import store
 from experiments.storage.store import ResultsWriter
@@ -77,7 +77,7 @@ def simulate_into(folder: Path, suite: Suite, failing: int | None = None) -> Non
         return simulate(config)
 
     with ResultsWriter(folder, suite) as writer, FakeBackend(behave) as backend:
-        drive(plan_of(suite, writer), lambda runs: (backend, runs), writer)
+        drive(SuitePlan(suite, writer), lambda runs: (backend, runs), writer)
 
 
 def assert_all_are_drawn(folder: Path) -> None:

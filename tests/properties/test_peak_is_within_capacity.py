@@ -8,14 +8,14 @@ from experiments.extras.advice.question import Question
 from experiments.runner.planning.margins import SPEEDUP_MIN
 from experiments.runner.search.peak_search import PeakPlan
 from experiments.schema.peak_roles import AT
-from experiments.storage.answers import Answers
+from experiments.storage.history import History
 from experiments.suite import Suite, parse
 from tests.properties.drawn import Draw, row, system
 
 
 def share_of_capacity(suite: Suite, case: str = "") -> float:
     """Search the peak of one case, and return it as a share of the computed capacity."""
-    searches = PeakPlan(suite, Answers()).searches
+    searches = PeakPlan(suite, History()).searches
     (search,) = (found for found in searches if found.next.config.case == case)
     while search.next:
         search.add(row(search.next.config, with_cause=True))

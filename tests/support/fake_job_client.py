@@ -13,8 +13,8 @@ from actors.cluster.demand import Nodes, RayNode
 from experiments.cli.app import app
 from experiments.jobs.job_client import RayJobClient
 from experiments.storage import progress_file
-from experiments.storage.record import RECORD_FILE, encode_record, read_record
-from experiments.storage.store import ResultsWriter
+from experiments.storage.record import RECORD_FILE, encode_record
+from experiments.storage.store import ResultsWriter, stored_record
 from experiments.suite import Suite
 from tests.support.progress import PROGRESS
 from tests.support.results.single_run import row_of, tables
@@ -47,7 +47,7 @@ class FakeClient(RayJobClient):
         suite = Suite.from_toml(self.metadata["paxoscope_suite"])
         with ResultsWriter(self.folder, suite) as results:
             results.save_run(row_of(run_id, suite=suite.name, outcome=outcome), tables())
-            progress_file.write(self.folder, replace(PROGRESS, ended=len(results.outcomes())))
+            progress_file.write(self.folder, replace(PROGRESS, ended=len(results.history.rows)))
 
     def nodes(self) -> Nodes:
         return {f"node-{number}": RayNode({}, 8) for number in range(4)}
@@ -96,7 +96,11 @@ class FakeClient(RayJobClient):
         if self.folder is None:
             return self.on_read()
         path = self.folder / name
-        if name == RECORD_FILE and self._is_cut_short(job) and (record := read_record(self.folder)):
+        if (
+            name == RECORD_FILE
+            and self._is_cut_short(job)
+            and (record := stored_record(self.folder))
+        ):
             return encode_record(replace(record, unfinished="run"))
         return path.read_bytes() if path.is_file() else None
 

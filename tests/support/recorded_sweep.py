@@ -5,7 +5,8 @@ from pathlib import Path
 from pandas.testing import assert_frame_equal
 
 from experiments.runner.observer import SweepObserver
-from experiments.runner.sweep import Backend, pending_runs
+from experiments.runner.suite_plan import pending_runs
+from experiments.runner.sweep import Backend
 from experiments.storage import store
 from experiments.storage.journal import Row
 from experiments.storage.store import ResultsWriter

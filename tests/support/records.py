@@ -4,13 +4,26 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
-from experiments.storage.record import Code, Record, Unfinished, read_record, write_record
+from experiments.storage.record import (
+    RECORD_FILE,
+    SPARE_FILE,
+    Code,
+    Record,
+    Unfinished,
+    write_record,
+)
+from experiments.storage.store import stored_record
 
 
 def change_record(folder: Path, **fields) -> None:
     write_record(
-        folder, replace(read_record(folder) or Record.begun_by(Code.installed()), **fields)
+        folder, replace(stored_record(folder) or Record.begun_by(Code.installed()), **fields)
     )
+
+
+def lose_record(folder: Path) -> None:
+    for name in (RECORD_FILE, SPARE_FILE):
+        (folder / name).unlink()
 
 
 def mark_unfinished(folder: Path, command: Unfinished = "run") -> None:

@@ -4,7 +4,8 @@ import pytest
 
 from actors.cluster import ray_nodes
 from experiments.errors import RunFailed
-from experiments.runner.on_ray import machine_speed, ray_backend
+from experiments.runner.events import Incident
+from experiments.runner.on_ray import machine_speed
 from experiments.runner.on_ray.ray_backend import RayBackend
 from tests.support.fake_backend import WORKSTATION, use_fake_backends
 from tests.support.fake_real_hosts import served
@@ -18,13 +19,15 @@ class ScriptedRay(RayBackend):
         self.mishaps, self.behave, self.nodes = list(mishaps), behave, 1
         self._mishap = ""
         use_fake_backends(lambda _: self, lambda *_: 0.0)
-        monkeypatch.setattr(self._nodes, "retry_reason", lambda _: self._lost_node())
+        monkeypatch.setattr(self._nodes, "accident", lambda _: self._lost_node())
         monkeypatch.setattr(self._nodes, "with_layouts", lambda _, results: results)
         monkeypatch.setattr(ray_nodes, "is_ray_gone", lambda: self._mishap == "Ray dies")
         monkeypatch.setattr(machine_speed, "stall_s", lambda *_: 99 * (self._mishap == "stall"))
         lags_ms = {"late": {"replica-0": 1e5}}
         monkeypatch.setattr(machine_speed, "lateness_ms", lambda *_: lags_ms.get(self._mishap))
-        monkeypatch.setattr(ray_backend, "has_missed_peak", lambda *_: self._mishap == "near peak")
+        monkeypatch.setattr(
+            machine_speed, "has_missed_peak", lambda *_: self._mishap == "near peak"
+        )
 
     def __enter__(self):
         return self
@@ -38,8 +41,8 @@ class ScriptedRay(RayBackend):
     def measure_links(self, _config):
         return []
 
-    def _lost_node(self) -> str:
-        return "a Ray node was lost" if self._mishap == "lost node" else ""
+    def _lost_node(self) -> Incident | None:
+        return Incident.LOST_NODE if self._mishap == "lost node" else None
 
     def _prepare(self, runs):
         return list(runs)

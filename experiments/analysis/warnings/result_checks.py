@@ -6,7 +6,7 @@ rule.
 """
 
 import math
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple, get_args
 
 import pandas as pd
@@ -61,7 +61,9 @@ class RuleSummary(NamedTuple):
         return joined(f"{self.message}.", self.affected, self.advice)
 
 
-def check_results(runs: pd.DataFrame, context: SweepContext) -> pd.DataFrame:
+def check_results(
+    runs: pd.DataFrame, context: SweepContext, rules: Mapping[str, Rule] = RULES
+) -> pd.DataFrame:
     """Return the warnings about runs: a row for each run, rule and percentile, with `COLUMNS`.
 
     If the runs have a `folder`, so do the warnings.
@@ -69,7 +71,7 @@ def check_results(runs: pd.DataFrame, context: SweepContext) -> pd.DataFrame:
     tables = facts_by_scope(runs, context)
     folder = ["folder"] if "folder" in runs else []
     rows = []
-    for name, rule in RULES.items():
+    for name, rule in rules.items():
         table = tables[rule.scope]
         is_found = rule.finds(table).astype(bool)
         if not is_found.any():  # Most rules find nothing, and selecting from a wide table is slow.

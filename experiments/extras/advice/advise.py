@@ -29,7 +29,8 @@ from experiments.metrics.health import failure_reason
 from experiments.runner.on_ray.ray_address import LOCAL
 from experiments.runner.other_program import OtherProgram, has_all_answers
 from experiments.runner.plan import Plan, StagedPlan
-from experiments.runner.suite_plan import plan_of, rows_of
+from experiments.runner.review import rows_of
+from experiments.runner.suite_plan import SuitePlan
 from experiments.runner.suite_run import Command
 from experiments.schema.bottleneck import is_peak
 from experiments.schema.rows import Run
@@ -117,10 +118,10 @@ class _AdvicePlan(StagedPlan):
         self._cases |= {case.name: case for case in cases}
         suite = _suite_of(self.advice.question, self._cases.values())
         self._results.save_suite(suite)
-        stage = plan_of(suite, self._results)
+        stage = SuitePlan(suite, self._results)
         yield stage
         names = {case.name for case in cases}
-        rows = rows_of(expand(stage.suite), self._results).values()  # Also earlier runs.
+        rows = rows_of(expand(stage.suite), self._results.history).values()  # Also earlier runs.
         for row in rows:
             if row["case"] in names:
                 self._add(row)

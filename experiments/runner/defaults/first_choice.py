@@ -7,6 +7,8 @@ same settings from its trials, so only points with a given load come here.
 import math
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
+from msgspec.structs import replace
+
 from actors.faults.schedule import verbs_of
 from actors.host_limits.timeouts import timeout_conflict
 from actors.runtime.metrics import end_of_bin_s
@@ -55,17 +57,20 @@ def first_choices(
 def with_accepted(point: RunConfig, changes: Changes, given: Collection[str]) -> RunConfig:
     """Apply each change to an open setting that causes no conflict and leaves the run affordable.
 
-    An adaptive run ignores its lengths, so a new duration makes it a run of fixed length.
+    An adaptive run ignores its lengths, so a new duration makes it a run of fixed length. A search
+    has its own limits on the length, and has already marked its settings as chosen.
     """
     for key, wanted in changes.items():
         if key in given or (value := in_range(key, wanted)) == getattr(point, key):
             continue
-        changed = fit(point, {key: value})
+        is_tuned = key in point.tuned.split()
+        changed = replace(point, **{key: value}) if is_tuned else fit(point, {key: value})
         if key in ("warmup_s", "duration_s") and point.run_length == "until_steady":
             if "run_length" in given:
                 continue
             changed = fit(changed, {"run_length": "fixed"})
-        is_slower = key.endswith("_s") and simulation_cost.run_s(changed) > margins.FITTED_RUN_S_MAX
+        is_length = key.endswith("_s") and not is_tuned
+        is_slower = is_length and simulation_cost.run_s(changed) > margins.FITTED_RUN_S_MAX
         if not (is_slower or any(conflicts(changed))):
             point = changed
     return point

@@ -4,12 +4,11 @@ They are a function of the suite and of its stored runs, so a resumed sweep find
 """
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator
-from functools import lru_cache, partial
+from collections.abc import Iterator
+from functools import lru_cache
 
 from msgspec.structs import replace
 
-from experiments.analysis.warnings.fixes import Change
 from experiments.runner.defaults.corrections import Corrections
 from experiments.runner.defaults.first_choice import first_choices, with_accepted
 from experiments.runner.planning.method import Method
@@ -18,7 +17,7 @@ from experiments.suite.run_config import RunConfig
 
 _CORRECTABLE = (
     "warmup_s", "duration_s", "cooldown_s", "client_timeout_ms", "suspect_timeout_ms",
-    "queue_bytes_max", "client_actors", "lagging_replicas",
+    "queue_bytes_max", "client_actors", "lagging_replicas", "run_length",
 )  # fmt: skip
 """The settings that the fix of a warning may change. Any other would change the question."""
 
@@ -49,18 +48,6 @@ def points_with_given_load(suite: Suite, corrections: Corrections) -> Iterator[R
         first = with_accepted(
             fitted[point], {"duration_s": duration_s} if point.faults else {}, given
         )
-        yield corrections.latest(first, partial(_corrected, given, method))
-
-
-def _corrected(
-    given: Collection[str], method: Method, point: RunConfig, fix: Change
-) -> RunConfig | None:
-    """Return a point with as much of a fix as its open settings allow, or None."""
-    if point.pairing == "duet":  # Its runs must stay alike.
-        return None
-    changes = {key: value for key, value in fix.items() if key in _CORRECTABLE}
-    if "client_actors" in changes and method.survey and point.has_real_hosts:
-        actors = min(int(changes["client_actors"]), method.survey.client_actors_max)
-        changes["client_actors"] = max(actors, point.client_actors)
-    corrected = with_accepted(point, changes, given)
-    return corrected if corrected != point else None
+        # The runs of a duet must stay alike.
+        open_keys = [key for key in _CORRECTABLE if key not in given and point.pairing != "duet"]
+        yield corrections.latest(first, open_keys)

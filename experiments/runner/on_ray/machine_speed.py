@@ -7,12 +7,13 @@ machine instead of the model. That shows in three ways:
 - A *stall*: all actors pause at once (`has_stalled`).
 - The modelled hosts stay just short of saturation, and so of their peak (`has_missed_peak`).
 
-The caller then retries the run, usually with a higher dilation.
+The backend reports each as an `Incident`.
 """
 
 from experiments.metrics.bottlenecks.detection import REAL_SATURATED_SHARE
 from experiments.metrics.lateness import lateness_ms, stall_s
 from experiments.metrics.run_result import RunResult
+from experiments.runner.events import Incident
 from experiments.runner.run_rows import with_bottleneck
 from experiments.schema.bottleneck import Cause, CauseKind, cause_of
 from experiments.schema.validity import OK
@@ -74,6 +75,14 @@ def invalidate_if_late(config: RunConfig, found: RunResult) -> RunResult:
         return found
     reason = f"{slowest_actor} was {lag_ms:.3g} ms late on average, {allowed_ms:.3g} ms allowed"
     return found._replace(outcome=f"the machine cannot keep up with the model: {reason}")
+
+
+def incident_of(config: RunConfig, result: RunResult) -> Incident | None:
+    """Return how the machine's speed has spoilt a result of `invalidate_if_late`, if it has."""
+    if result.outcome != OK and result.safety == OK:  # Nothing else makes a safe run invalid.
+        is_stall = has_stalled(result.measured_config(config), result)
+        return Incident.STALL if is_stall else Incident.LATE
+    return Incident.MISSED_PEAK if has_missed_peak(config, result) else None
 
 
 def has_stalled(config: RunConfig, found: RunResult) -> bool:

@@ -1,17 +1,15 @@
 """The backend that executes runs in real time, with actors on a Ray cluster.
 
-If the real machine cannot keep up with modelled hosts, the run is retried with a higher dilation.
+It executes each run once, and reports any `Incident`. `judge` decides whether to repeat the run.
 Actors are kept from one run to the next, in a pool.
 """
 
 import asyncio
 import logging
-from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from functools import partial
 from typing import Self
-
-import msgspec
 
 from actors.cluster import ray_nodes
 from actors.cluster.actor_lifecycle import ACTOR_CLASSES
@@ -31,37 +29,28 @@ from actors.cluster.telemetry import LiveMetrics
 from actors.cluster.usual_speed import UsualSpeed
 from actors.faults.schedule import FaultError
 from actors.notation.formatting import counted
-from actors.protocols.config import DILATION_MAX
 from actors.runtime.metrics import RunMetrics
 from actors.systems.registry import is_system
 from experiments.errors import ConnectionFailed, RunFailed
 from experiments.metrics.run_result import RunResult, to_tables
 from experiments.metrics.stopping_rule import StoppingRule
-from experiments.runner.events import Ended, Retrying, RunEvent, Started
+from experiments.runner.events import Ended, Incident, RunEvent, Started
 from experiments.runner.execution import execute_together
 from experiments.runner.on_ray.address_line import AddressLine
 from experiments.runner.on_ray.duet_partners import duets_of
 from experiments.runner.on_ray.machine_speed import (
-    has_missed_peak,
-    has_stalled,
+    incident_of,
     invalidate_if_late,
 )
 from experiments.runner.on_ray.placement_floor import PlacementFloor
 from experiments.runner.on_ray.ray_connection import RayConnection, noticing_lost_head
 from experiments.runner.on_ray.sweep_nodes import SweepNodes, placement_of
 from experiments.runner.simulated.window_pilots import with_piloted_windows_isolated
-from experiments.schema.validity import OK
 from experiments.signals import run_async
 from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig, digest_own_files
 from experiments.terminal import Terminal
 from experiments.testbed.slow_nodes import set_node_speeds
-
-DOUBLINGS_MAX = 5
-"""How often a run is retried because of the machine's speed, usually with twice the dilation."""
-
-NODE_LOSSES_MAX = 3
-"""How often a run is retried after losing a node or its CPUs. The run itself may be the cause."""
 
 _log = logging.getLogger(__name__)
 
@@ -98,6 +87,7 @@ class RayBackend:
         self._usual_speed = usual_speed or UsualSpeed()
         self._agents = NodeAgents(sweep, self._usual_speed)
         self._pool = ActorPool()
+        self._has_ray_just_died = False
 
     def __enter__(self) -> Self:
         self._connection.__enter__()
@@ -131,16 +121,10 @@ class RayBackend:
         """Execute runs one at a time, since each needs the machines for itself.
 
         Only the runs of a duet run together. Other sweeps on the same nodes wait until this backend
-        is closed. A run or duet that loses a node is retried once the node is replaced, and
-        likewise if another job takes its CPUs. A single run is also retried:
+        is closed. If a local Ray dies, it is restarted.
 
-        - with twice the dilation, if the machine was too slow for the modelled hosts;
-        - with twice the dilation, once, if the machine kept the hosts from their peak;
-        - with the same dilation, if the machine stalled;
-        - once on a new local Ray, if that died.
-
-        Raises ConnectionFailed if the new Ray dies too, if a Ray dies that was not started here,
-        or if a lost node is not replaced.
+        Raises ConnectionFailed if the new Ray dies in the next run too, if a Ray dies that was not
+        started here, or if a lost node is not replaced.
         """
         paired = []
         with noticing_lost_head():
@@ -148,65 +132,31 @@ class RayBackend:
                 if run.config.pairing == "duet":
                     paired.append(run)
                 else:
-                    yield from self._run_until_valid(run)
+                    yield from self._execute([run])
             for duet in duets_of(paired):
-                ended = yield from self._run_despite_node_loss(duet)
-                yield from ended
+                yield from self._execute(duet)
 
-    def _run_despite_node_loss(
-        self, runs: Sequence[RunSpec]
-    ) -> Generator[RunEvent, None, list[Ended]]:
-        """Execute a run or a duet, retrying after each lost node. If one run fails, all do."""
-        losses = 0
-        while True:
-            runs = self._prepare(runs)
-            yield from map(Started, runs)
-            configs = {run.run_id: run.config for run in runs}
-            results = execute_together(partial(self._run_together, configs), len(runs))
-            has_verdict = any(result.safety for result in results)
-            is_final = has_verdict or losses == NODE_LOSSES_MAX or ray_nodes.is_ray_gone()
-            if is_final or not (reason := self._nodes.retry_reason([*configs.values()])):
-                results = self._nodes.with_layouts([*configs.values()], results)
-                return list(map(Ended, runs, results, strict=True))
-            losses += 1
-            for run in runs:
-                yield Retrying(run, f"{reason}; repeating the run")
+    def _execute(self, runs: Sequence[RunSpec]) -> Iterator[RunEvent]:
+        """Execute a run or a duet. If one run fails, all do."""
+        runs = self._prepare(runs)
+        yield from map(Started, runs)
+        configs = {run.run_id: run.config for run in runs}
+        results = execute_together(partial(self._run_together, configs), len(runs))
+        is_checked = any(result.safety for result in results)
+        accident = None if is_checked else self._accident([*configs.values()])
+        self._has_ray_just_died = accident is Incident.RAY_DIED
+        results = self._nodes.with_layouts([*configs.values()], results)
+        for run, result in zip(runs, results, strict=True):
+            yield Ended(run, result, accident or incident_of(run.config, result))
 
-    def _run_until_valid(self, run: RunSpec) -> Iterator[RunEvent]:
-        """Execute a run, retry it as `run_all` describes, and yield its events."""
-        repetitions = 0
-        has_ray_died = False
-        has_repeated_for_peak = False
-        while True:
-            ((run, measured),) = yield from self._run_despite_node_loss([run])
-
-            if measured.outcome != OK and ray_nodes.is_ray_gone():
-                if has_ray_died:
-                    raise ConnectionFailed("Ray died again when the run was repeated")
-                has_ray_died = True
-                self._restart_ray()
-                yield Retrying(run, "Ray died and was restarted; repeating the run")
-                continue
-
-            # Only the speed of the machine makes a safe run invalid.
-            was_late = measured.outcome != OK and measured.safety == OK
-            stood_still = was_late and has_stalled(measured.measured_config(run.config), measured)
-            next_dilation = run.config.dilation if stood_still else 2 * run.config.dilation
-            if repetitions == DOUBLINGS_MAX or next_dilation > DILATION_MAX:
-                break
-            if not was_late:  # The result stands, unless a slower run may reach the peak.
-                if has_repeated_for_peak or not has_missed_peak(run.config, measured):
-                    break
-                has_repeated_for_peak = True
-
-            repetitions += 1
-            if stood_still:
-                yield Retrying(run, f"{measured.outcome}; repeating it")
-            else:
-                slower = f"{next_dilation:g} times slower than real time"
-                yield Retrying(run, f"this machine was too slow; repeating it {slower}")
-            run = run._replace(config=msgspec.structs.replace(run.config, dilation=next_dilation))
-        yield Ended(run, measured)
+    def _accident(self, configs: Sequence[RunConfig]) -> Incident | None:
+        """Return what has befallen the cluster of failed runs, and restart a dead local Ray."""
+        if not ray_nodes.is_ray_gone():
+            return self._nodes.accident(configs)
+        if self._has_ray_just_died:
+            raise ConnectionFailed("Ray died again after its restart")
+        self._restart_ray()
+        return Incident.RAY_DIED
 
     def _prepare(self, runs: Sequence[RunSpec]) -> list[RunSpec]:
         """Make Ray and the nodes ready for a run or a duet, and plan its windows."""

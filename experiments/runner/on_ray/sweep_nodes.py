@@ -31,6 +31,7 @@ from actors.notation.formatting import counted, listed
 from experiments.errors import ConnectionFailed, RunFailed
 from experiments.metrics.run_result import RunResult
 from experiments.runner import store_memory
+from experiments.runner.events import Incident
 from experiments.runner.on_ray.placement_floor import PlacementFloor
 from experiments.runner.on_ray.ray_address import launched_workers
 from experiments.suite.run_config import RunConfig
@@ -149,19 +150,18 @@ class SweepNodes:
             for result, layout in zip(results, layouts, strict=True)
         ]
 
-    def retry_reason(self, configs: Sequence[RunConfig]) -> str:
-        """Return what accident has befallen the nodes of failed runs; "" if a retry cannot help.
+    def accident(self, configs: Sequence[RunConfig]) -> Incident | None:
+        """Return what has befallen the nodes of failed runs, unless their own faults did it.
 
-        Unmodelled hosts that already shared nodes would have even fewer nodes in the retry.
+        Unmodelled hosts that already shared nodes get no replacement, so their loss is final.
         """
         demand = _demand_of(configs)
-        if not demand.is_modelled and demand.fit(self._nodes) < Fit.HOSTS_APART:
-            return ""
-        if _killed_nodes(configs[0]):
-            return ""
+        is_final = not demand.is_modelled and demand.fit(self._nodes) < Fit.HOSTS_APART
+        if is_final or _killed_nodes(configs[0]):
+            return None
         if self._nodes.keys() - ray_nodes.answering_nodes().keys():
-            return "a Ray node was lost"
-        return "another job took its CPUs" if self._lease.is_crowded_out(demand) else ""
+            return Incident.LOST_NODE
+        return Incident.LOST_CPUS if self._lease.is_crowded_out(demand) else None
 
     def advice(self, configs: Sequence[RunConfig]) -> str:
         """Return a clause for the error of runs that did not fit, or "" if there is none."""

@@ -33,6 +33,7 @@ from actors.protocols.clients.latency_histogram import (
 from experiments.metrics.placement_rows import live_rows
 from experiments.runner.observer import SweepObserver
 from experiments.runner.progress.state import CommandProgress
+from experiments.schema.rows import Run
 from experiments.storage import progress_file
 from experiments.storage.run_placement import to_placement
 from experiments.suite import RunSpec, describe_run
@@ -130,6 +131,10 @@ class ProgressWriter(SweepObserver):
     def retried(self, run: RunSpec, reason: str) -> None:
         """Show why `run` is retried."""
         self._retry_reasons[run.run_id] = reason
+
+    def finished(self, run: RunSpec, _row: Run) -> None:
+        """Forget why `run` was retried."""
+        self._retry_reasons.pop(run.run_id, None)
 
     # --- The thread -----------------------------------------------------------------------------
 

@@ -5,19 +5,17 @@ corrections take time, but add no run. The runs of earlier commands count too, s
 continues its count.
 """
 
-from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
-
-from msgspec.structs import asdict
+from collections.abc import Callable, Hashable, Iterable, Sequence
 
 from experiments.runner.plan import Forecast
-from experiments.schema.peak_roles import BELOW, TRIAL
-from experiments.schema.questions import stored_config
+from experiments.schema.peak_roles import AT, TRIAL
+from experiments.schema.questions import Question
 from experiments.schema.validity import OK
-from experiments.storage.attempts import planned_id
+from experiments.storage.counting import counted_ids
+from experiments.storage.history import planned_id
 from experiments.storage.store import ResultsWriter
 from experiments.suite import RunSpec
-
-_DIFFERING_IN_TRIALS = ("peak_role", "run_length", "dilation")
+from experiments.suite.run_config import config_of
 
 
 class RunCount:
@@ -30,8 +28,13 @@ class RunCount:
     def add_stored(self, stored: ResultsWriter, forecast: Sequence[Forecast]) -> int:
         """Record a folder's accepted runs that the `forecast` keeps. Return how many count."""
         repeated = {entry.run.run_id for entry in forecast if not entry.may_be_stored}
-        kept = (run for run in _accepted_runs(stored) if run.run_id not in repeated)
-        return sum(self.add(run, lambda: forecast) for run in kept)
+        rows = stored.history.rows
+        asked = (rows[run_id] for run_id in counted_ids(rows.values()) & stored.record.asked)
+        return sum(
+            self.add(RunSpec(run_id, config_of(row), row["repeat"]), lambda: forecast)
+            for row in asked
+            if row["outcome"] == OK and (run_id := planned_id(row["run_id"])) not in repeated
+        )
 
     def add(self, run: RunSpec, forecast: Callable[[], Iterable[Forecast]]) -> bool:
         """Record a run that has ended, given the work after it. Return whether it counts."""
@@ -59,16 +62,7 @@ class RunCount:
 
     def _target(self, run: RunSpec) -> Hashable:
         if run.run_id not in self._targets:
-            chosen = {*run.config.tuned.split(), *_DIFFERING_IN_TRIALS}
-            asked = (value for key, value in asdict(run.config).items() if key not in chosen)
-            clients = run.config.clients if run.config.peak_role == BELOW else None
-            self._targets[run.run_id] = (run.repeat, clients, *asked)
+            question = Question.of_run(run)
+            role = AT if question.role == TRIAL else question.role
+            self._targets[run.run_id] = question._replace(role=role), run.repeat
         return self._targets[run.run_id]
-
-
-def _accepted_runs(stored: ResultsWriter) -> Iterator[RunSpec]:
-    """Yield the successful runs that answer the questions of a folder's last suite."""
-    record = stored.record
-    for run_id, row in stored.rows().items():
-        if run_id in record.asked and run_id not in record.replaced and row["outcome"] == OK:
-            yield RunSpec(planned_id(run_id), stored_config(row), row["repeat"])

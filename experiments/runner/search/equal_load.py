@@ -27,7 +27,7 @@ from experiments.schema.measures import MEDIAN, P99
 from experiments.schema.peak_roles import RATE
 from experiments.schema.rates import half_peak_rate_rps
 from experiments.schema.rows import Run, cell
-from experiments.storage.answers import Answers
+from experiments.storage.history import History
 from experiments.suite import RunSpec, Suite, run_of
 from experiments.suite.definition import PERCENTILE_COLUMNS
 from experiments.suite.expansion import WalkStart
@@ -45,11 +45,12 @@ The latency then drifts for many seconds, and says more about the quota than abo
 class EqualLoadPlan(PeakPlan):
     """Searches the peaks with closed-loop clients. Its `suite_at_peaks` adds the open loops."""
 
-    def __init__(self, suite: Suite, answers: Answers) -> None:
-        super().__init__(replace(suite.without(_RATE), loads_below_peak=0), answers)
+    def __init__(self, suite: Suite, history: History, *, retries_trials: bool = False) -> None:
+        closed_loops = replace(suite.without(_RATE), loads_below_peak=0)
+        super().__init__(closed_loops, history, retries_trials=retries_trials)
         self._asked = suite
-        self._rate_search = RateSearch(suite, answers.rows)
-        self._folder_rate_rps = answers.reference_rate_rps
+        self._rate_search = RateSearch(suite, history)
+        self._folder_rate_rps = history.reference_rate_rps
         self._open_loops = self._forecast_open_loops() if self.ready() else [*self.after_steps()]
 
     @property
@@ -63,7 +64,7 @@ class EqualLoadPlan(PeakPlan):
             return preferred_rps
         light_rps = light_rate_rps(peaks_rps)
         # A lower rate is light too. So the folder keeps its rate if the suite loses a slow point.
-        is_measured = any(self._folder_rate_rps in each.stored.loads(RATE) for each in peaks_rps)
+        is_measured = any(self._folder_rate_rps in each.stored_loads(RATE) for each in peaks_rps)
         return min(light_rps, self._folder_rate_rps) if is_measured else light_rps
 
     def known_points(self) -> Iterator[RunConfig]:
@@ -145,7 +146,7 @@ class EqualLoadPlan(PeakPlan):
         if not self._asked.chooses_rates(search.peak.case):
             return []
         at_rate = partial(search.at_rate, _expected_peak_rps(search))
-        stored_rps = search.stored.loads(RATE) - {point.arrival_rate_rps for point in curve}
+        stored_rps = search.stored_loads(RATE) - {point.arrival_rate_rps for point in curve}
         stored = [at_rate(rate_rps) for rate_rps in sorted(stored_rps)]
         if not self.suite.p99_limit_ms:
             return stored
@@ -198,7 +199,7 @@ class EqualLoadPlan(PeakPlan):
 
 def _unless_near_stored(search: Search, rates_rps: Iterable[float]) -> Iterator[float]:
     """Yield the rates, except new ones that a stored rate of the search stands in for."""
-    stored_rps = search.stored.loads(RATE)
+    stored_rps = search.stored_loads(RATE)
     for rate_rps in rates_rps:
         if rate_rps in stored_rps or not any(is_near(rate_rps, each) for each in stored_rps):
             yield rate_rps

@@ -7,22 +7,22 @@ When all searches have ended, the suite becomes an ordinary one, whose points ha
 were found (`suite_at_peaks`). Its repeats and its precision apply only to these points. Beside the
 peak, they include *lower loads*: fewer clients with their own windows, for a curve.
 
-For each of these points, a search first asks the folder (`StoredSearch`), and the planner only if
+For each of these points, a search first asks the folder's `History`, and the planner only if
 the folder has no answer. So a new sweep and a resumed one take the same path.
 """
 
 import math
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from contextlib import suppress
-from functools import cached_property, lru_cache, partial
+from functools import cached_property, lru_cache
 from itertools import chain
 from operator import itemgetter
-from typing import Any
+from typing import Any, NamedTuple
 
 from msgspec.structs import asdict, replace
 
 from experiments.runner.defaults.corrections import Corrections
 from experiments.runner.defaults.given_loads import points_with_given_load
+from experiments.runner.judge import Retry
 from experiments.runner.plan import Forecast, Plan
 from experiments.runner.planning import margins
 from experiments.runner.planning.method import Method
@@ -30,15 +30,12 @@ from experiments.runner.planning.simulation_cost import run_s
 from experiments.runner.search.peak_settings import PeakSettings
 from experiments.runner.search.trials import Trial, best_rps, best_trial
 from experiments.schema.peak_roles import AT, BELOW, TRIAL
-from experiments.schema.questions import Question
-from experiments.schema.rows import Run
+from experiments.schema.questions import LOAD_SETTINGS, Question
+from experiments.schema.rows import Run, cell
 from experiments.schema.validity import OK, is_valid_run
-from experiments.storage import store
-from experiments.storage.answers import Answers
-from experiments.storage.store import ResultsWriter
-from experiments.storage.stored_search import StoredAttempt, StoredSearch
-from experiments.storage.table_files import ResultsError, digests_of
+from experiments.storage.history import History, is_long_enough
 from experiments.suite import RunSpec, Suite, run_of
+from experiments.suite.fitted import asked_values, fit
 from experiments.suite.run_config import RunConfig
 
 TRIALS_AFTER_FIRST = margins.TRIALS_MEAN - 1
@@ -46,6 +43,13 @@ TRIALS_AFTER_FIRST = margins.TRIALS_MEAN - 1
 
 TRIALS_AFTER_LATER = 3.0
 """The expected number of remaining trials when a search runs any later trial."""
+
+
+class _Stored(NamedTuple):
+    """Settings with which a question was measured, and the answer of each repeat."""
+
+    config: RunConfig
+    rows: list[Run]
 
 
 class Search:
@@ -56,17 +60,60 @@ class Search:
     """
 
     def __init__(
-        self, suite: Suite, settings: PeakSettings, loads: Sequence[int], corrections: Corrections
+        self,
+        suite: Suite,
+        settings: PeakSettings,
+        loads: Sequence[int],
+        corrections: Corrections,
+        *,
+        retries_trials: bool = False,
     ) -> None:
         self._suite = suite
         self._settings = settings
         self._loads = loads
         self._corrections = corrections
-        self.stored = StoredSearch(suite, settings.asked, settings.fixed, corrections.answers)
-        self.trials: list[Trial] = self.stored.trials
+        self._history = corrections.history
+        self.trials = self._stored_trials(retries_failure=retries_trials)
         self.next: RunSpec | None = None
         """The trial that runs next or is under way; None when the search has ended."""
         self._plan_next_trial()
+
+    def _stored_trials(self, *, retries_failure: bool) -> list[Trial]:
+        """Return the stored trials. A failure ends a search, until the next command retries it."""
+        trial = replace(self._settings.asked, peak_role=TRIAL)
+        stored = self._stored(replace(trial, run_length=self._settings.trial_length))
+        trials = [(each.config, each.rows[0]) for each in stored]
+        return [
+            (config, row)
+            for config, row in trials
+            if row["outcome"] == OK
+            or (row is trials[-1][1] and (self._history.new_attempts(row) or not retries_failure))
+        ]
+
+    def _stored(self, asked: RunConfig) -> list[_Stored]:
+        """Return the settings with which a question was measured, the latest last."""
+        attempts = self._history.at(Question.of(asked))
+        by_settings: dict[str, list[Run]] = {}
+        for row in self._history.answers_among(attempts):
+            if is_long_enough(row, asked):
+                by_settings[row["settings_id"]] = [*by_settings.pop(row["settings_id"], ()), row]
+        # A retry may have raised the dilation, so the first attempt shows what was planned.
+        first = {row["settings_id"]: row for row in reversed(attempts)}
+        return [_Stored(_with_choices(asked, first[key]), by_settings[key]) for key in by_settings]
+
+    def stored_loads(self, role: str) -> set[float]:
+        """Return the client counts, or the request rates, that have a finished run."""
+        rows = self._history.in_role(Question.of(replace(self._settings.asked, peak_role=role)))
+        answers = self._history.answers_among(rows)
+        return {cell(row, LOAD_SETTINGS[role]) for row in answers if row["outcome"] == OK}
+
+    def correction(self, row: Run) -> Retry | None:
+        """Return the retry that the result of the `next` trial will cause, if any."""
+        assert self.next is not None
+        if config := self._settings.without_burst([*self.trials, (self.next.config, row)]):
+            reason = "a burst of replies took it above the computed capacity"
+            return Retry(reason, {"clients": config.clients})
+        return None
 
     def add(self, row: Run) -> None:
         """Record the result of the `next` trial."""
@@ -117,10 +164,10 @@ class Search:
         """
         if not self.trials:
             return math.nan
-        attempts = self._attempts(self._chosen)
-        too_short = [each.config for each in attempts if self._is_too_short(each, self._chosen)]
+        stored = self._measured(self._chosen)
+        too_short = [each.config for each in stored if self._is_too_short(each, self._chosen)]
         rows = (row for peak in (self.peak, *too_short[-1:]) for row in self.valid_rows(peak))
-        confirmed = min(rows, key=itemgetter("started_at"), default=None)
+        confirmed = min(rows, key=itemgetter("round", "repeat"), default=None)
         return (confirmed and confirmed["throughput_rps"]) or best_rps(self.trials)
 
     def valid_rows(self, point: RunConfig) -> list[Run]:
@@ -132,7 +179,7 @@ class Search:
         peak = self._chosen
         rates = [row["throughput_rps"] for _, row in self.trials if is_valid_run(row)]
         most_rps = max(rates, default=math.nan)
-        stored = [int(clients) for clients in self.stored.loads(BELOW)]
+        stored = [int(clients) for clients in self.stored_loads(BELOW)]
         loads = self._settings.lower_loads(peak, most_rps, self._suite.loads_below_peak, stored)
         for clients in sorted({*loads, *self._loads} - {peak.clients}):
             yield self._answer(self._settings.below(peak, most_rps, clients), kept=["clients"])
@@ -152,31 +199,35 @@ class Search:
     def _answer(self, planned: RunConfig, kept: Collection[str] = ()) -> RunConfig:
         """Return the settings that answer the same question as the `planned` ones.
 
-        They are those of the latest stored attempt, if there is one. A warning may correct them,
+        They are the latest stored ones, if there are any. A warning may correct them,
         except for the `kept` settings.
         """
-        stored = [each for each in self._attempts(planned) if not self._is_too_short(each, planned)]
+        stored = [each for each in self._measured(planned) if not self._is_too_short(each, planned)]
         *replaced, latest = [each.config for each in stored] or [planned]
-        correct = partial(self._settings.corrected, kept=kept)
-        return self._corrections.latest(latest, correct, made=len(replaced))
+        open_keys = self._settings.correctable.difference(kept)
+        return self._corrections.latest(latest, open_keys, made=len(replaced))
 
-    def _attempts(self, planned: RunConfig) -> list[StoredAttempt]:
-        """Return the stored attempts at the question of `planned`, unless they are outdated.
+    def _measured(self, planned: RunConfig) -> list[_Stored]:
+        """Return the settings that gave an answer to the question of `planned`, unless outdated.
 
         A search continues if it retries a failed trial. If it then finds a better peak, the runs
         that followed from the old peak no longer describe it.
         """
-        _, role, load = Question.of(planned)
-        attempts = self.stored.attempts(role, load)
+        asked = replace(self._settings.asked, peak_role=planned.peak_role)
+        if load_key := LOAD_SETTINGS.get(planned.peak_role):
+            asked = replace(asked, **{load_key: getattr(planned, load_key)})
+        stored = [
+            each for each in self._stored(asked) if any(row["outcome"] == OK for row in each.rows)
+        ]
         valid = [trial for trial in self.trials if is_valid_run(trial[1])]
-        if not (attempts and valid):
-            return attempts
+        if not (stored and valid):
+            return stored
         _, best = best_trial(valid)
-        return [each for each in attempts if each.rows[-1]["started_at"] >= best["started_at"]]
+        return [each for each in stored if each.rows[-1]["round"] > best["round"]]
 
-    def _is_too_short(self, attempt: StoredAttempt, planned: RunConfig) -> bool:
+    def _is_too_short(self, stored: _Stored, planned: RunConfig) -> bool:
         """Return whether the suite has gained a precision, which needs longer runs."""
-        return self._suite.precision > 0 and attempt.config.duration_s < planned.duration_s
+        return self._suite.precision > 0 and stored.config.duration_s < planned.duration_s
 
     def urgency(self) -> float:
         """Return the priority of the `next` trial.
@@ -207,7 +258,14 @@ class Search:
             for point in self.points()
             for repeat in range(self._suite.repeats_min)
         ]
-        return [run for run in runs if not _repeats_a_trial(run)]
+        return [run for run in runs if not repeats_a_trial(run)]
+
+
+def _with_choices(asked: RunConfig, row: Run) -> RunConfig:
+    """Return the settings of a question with the values that were chosen for one of its runs."""
+    keys = {*asked.tuned.split(), "fitted", *asked_values(row["fitted"])}
+    chosen = {key: cell(row, key) for key in keys.difference(row["planned"].split())}
+    return fit(replace(asked, **chosen, planned=row["planned"]), {"dilation": row["dilation"]})
 
 
 class SuiteAtPeaks(Suite, frozen=True, kw_only=True):
@@ -227,12 +285,18 @@ def with_points(suite: Suite, points: Iterable[RunConfig]) -> Suite:
 
 
 class PeakPlan(Plan):
-    """The searches of a suite, continued from the `answers` that its folder has."""
+    """The searches of a suite, continued from the `history` of its folder.
 
-    def __init__(self, suite: Suite, answers: Answers) -> None:
+    With `retries_trials`, a search whose trial has failed in an earlier command goes on.
+    """
+
+    def __init__(self, suite: Suite, history: History, *, retries_trials: bool = False) -> None:
         self.suite = suite
-        self._corrections = Corrections(suite, answers)
-        self.searches = list(_create_searches(suite, self._corrections))
+        self.corrections = Corrections(suite, history)
+        self.searches = [
+            Search(suite, settings, loads, self.corrections, retries_trials=retries_trials)
+            for settings, loads in _searched_points(suite)
+        ]
         self._under_way: dict[str, Search] = {}
         self.next_stage: list[Forecast] = []
         """The runs that are known to follow the trials."""
@@ -248,7 +312,7 @@ class PeakPlan(Plan):
         """
         finished = [search for search in self.searches if search.next is None]
         found_points = [point for search in finished for point in search.points()]
-        return [found_points + list(points_with_given_load(self.suite, self._corrections))]
+        return [found_points + list(points_with_given_load(self.suite, self.corrections))]
 
     def known_points(self) -> Iterator[RunConfig]:
         """Yield a trial of each search, and the points that are known or expected to follow."""
@@ -288,6 +352,10 @@ class PeakPlan(Plan):
         self._under_way[search.next.run_id] = search
         return search.next
 
+    def correction(self, run: RunSpec, row: Run, /) -> Retry | None:
+        """Return the correction of a trial by its search."""
+        return self._under_way[run.run_id].correction(row)
+
     def tell(self, run: RunSpec, row: Run) -> None:
         """Let the search of this trial choose its next trial, or end."""
         search = self._under_way.pop(run.run_id)
@@ -304,8 +372,8 @@ _cached_settings = lru_cache(maxsize=4096)(PeakSettings)
 """A cache, because choosing a first trial is slow, and the plan of a suite is built many times."""
 
 
-def _create_searches(suite: Suite, corrections: Corrections) -> Iterator[Search]:
-    """Yield a search for each point. Points that differ only in their clients share one."""
+def _searched_points(suite: Suite) -> Iterator[tuple[PeakSettings, list[int]]]:
+    """Yield each search with the user's client counts. These alone make no further search."""
     # The key is a point with a placeholder for its clients, and the settings that the user fixed.
     client_counts_by_point: dict[tuple[RunConfig, frozenset[str]], list[int]] = {}
     for point, fixed_keys in suite.asked():
@@ -317,29 +385,12 @@ def _create_searches(suite: Suite, corrections: Corrections) -> Iterator[Search]
         asked = replace(point, clients=max(client_counts))
         settings = _cached_settings(asked, fixed_keys, Method.of(suite))
         asked_loads = client_counts if "clients" in fixed_keys else []
-        yield Search(suite, settings, asked_loads, corrections)
+        yield settings, asked_loads
 
 
-def _repeats_a_trial(run: RunSpec) -> bool:
+def repeats_a_trial(run: RunSpec) -> bool:
     """Return whether a run is the first repeat at a simulated peak.
 
     It has the settings and the seed of the best trial, so it would have the same result.
     """
     return run.config.peak_role == AT and run.config.backend == "simulation" and not run.repeat
-
-
-def copy_trials(suite: Suite, runs: Iterable[RunSpec], results: ResultsWriter) -> bool:
-    """Store a trial's result for each run that would only repeat it; return whether any did."""
-    rows = results.rows()
-    has_copied = False
-    for run in filter(_repeats_a_trial, runs):
-        trial = rows.get(run_of(suite, replace(run.config, peak_role=TRIAL)).run_id)
-        if trial is not None and trial["outcome"] == OK:
-            with suppress(ResultsError):  # A Ray job that resumes a search lacks earlier tables.
-                tables = {
-                    name: store.measurements(name, results.folder, [trial["run_id"]])
-                    for name in digests_of(trial["checksums"])
-                }
-                results.save_run(trial | {"run_id": run.run_id, "peak_role": AT}, tables)
-                has_copied = True
-    return has_copied

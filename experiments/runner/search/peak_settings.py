@@ -49,6 +49,7 @@ from experiments.suite.run_config import (
     UNPLANNED_WINDOWS,
     WINDOWS,
     RunConfig,
+    RunLength,
     conflicts,
     settings_with,
 )
@@ -103,7 +104,7 @@ class PeakSettings:
         """The user's point. Its `tuned` names the settings that the search chooses."""
         self.fixed = fixed
         self._method = method
-        self._trial_length = asked.run_length if "run_length" in fixed else "fixed"
+        self.trial_length: RunLength = asked.run_length if "run_length" in fixed else "fixed"
         self.has_real_cpus = self._sizing.has_real_event_loops or self._sizing.is_system
         self._steps = Steps(self._sizing)
         self._speedup_min = (
@@ -121,7 +122,7 @@ class PeakSettings:
 
     @cached_property
     def _first_trial(self) -> RunConfig:
-        trial = replace(self.asked, peak_role=TRIAL, run_length=self._trial_length)
+        trial = replace(self.asked, peak_role=TRIAL, run_length=self.trial_length)
         return first_guess(self._sizing, trial)
 
     @cached_property
@@ -136,12 +137,10 @@ class PeakSettings:
         last_config, last_row = trials[-1]
         if not is_valid_run(last_row) or len(trials) >= TRIALS_MAX:
             return None
-        tried = {_trial_key(tried_config) for tried_config, _ in trials}
-        without_burst = correct_for_burst(last_config, last_row)
-        bursts = sum(correct_for_burst(*trial) is not None for trial in trials)
-        may_retry = bursts <= BURST_RETRIES_MAX
-        if may_retry and without_burst is not None and _trial_key(without_burst) not in tried:
+        if without_burst := self.without_burst(trials):
             return without_burst
+
+        tried = {_trial_key(tried_config) for tried_config, _ in trials}
         promising_index = most_promising_index(trials, self._speedup_min)
         config, row = trials[promising_index]
         if self._is_final(row, stalls=len(trials) - promising_index - 1):
@@ -156,6 +155,15 @@ class PeakSettings:
             if is_new and is_affordable(candidate) and not any(conflicts(candidate)):
                 return candidate
         return None
+
+    @staticmethod
+    def without_burst(trials: Sequence[Trial]) -> RunConfig | None:
+        """Return the settings that repeat the last trial, if it counted a burst of replies."""
+        config = correct_for_burst(*trials[-1])
+        bursts = sum(correct_for_burst(*trial) is not None for trial in trials)
+        if config is None or bursts > BURST_RETRIES_MAX or len(trials) >= TRIALS_MAX:
+            return None
+        return None if _trial_key(config) in {_trial_key(each) for each, _ in trials} else config
 
     def _is_final(self, row: Run, stalls: int) -> bool:
         """Return whether the search ends at a trial that `stalls` later trials did not beat."""
@@ -180,7 +188,7 @@ class PeakSettings:
         valid = [(config, row) for config, row in trials if is_valid_run(row)]
         if valid:
             config, row = best_trial(valid)
-            config = replace(config, dilation=row["dilation"], peak_role=AT)
+            config = replace(fit(config, {"dilation": row["dilation"]}), peak_role=AT)
             if (
                 self._sizing.has_real_event_loops and row["throughput_rps"] > 0
             ):  # Its trials are short.
@@ -245,21 +253,12 @@ class PeakSettings:
             config = self._sizing.change(config, {"duration_s": duration_s})
         return self._lengthen(config) if is_precise else config
 
-    def corrected(
-        self, config: RunConfig, change: Change, kept: Collection[str] = ()
-    ) -> RunConfig | None:
-        """Return a point with its free settings changed, except the `kept` ones.
-
-        Return None if nothing changes, or if the run would be impossible or too slow.
-        """
-        change = without_keys(kept, change)
-        changed = self._sizing.change(config, change)
-        is_open = self._method.has_defaults and _LAGGING not in (*self.fixed, *config.tuned.split())
-        if is_open and _LAGGING in change:
-            changed = fit(changed, {_LAGGING: change[_LAGGING]})
-        is_short = changed.load_s <= margins.CORRECTED_LENGTH_FACTOR_MAX * config.load_s
-        can_run = is_short and is_affordable(changed) and not any(conflicts(changed))
-        return changed if can_run and changed != config else None
+    @cached_property
+    def correctable(self) -> frozenset[str]:
+        """The settings that the fix of a warning may change."""
+        is_open = _LAGGING not in (*self.fixed, *self.asked.tuned.split())
+        lagging = [_LAGGING] if is_open and self._method.has_defaults else []
+        return frozenset([*self._sizing.free, *lagging])
 
     def _lengthen(self, config: RunConfig) -> RunConfig:
         """Allow four times the warm-up and the duration, which a precision may need."""

@@ -7,7 +7,7 @@ stored rows, so the search resumes like any other.
 """
 
 import math
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from itertools import pairwise
 
 import pandas as pd
@@ -23,6 +23,7 @@ from experiments.schema.points import POINT, varying
 from experiments.schema.rates import half_peak_rate_rps
 from experiments.schema.rows import Point, Run
 from experiments.schema.validity import is_valid_run
+from experiments.storage.history import History
 from experiments.suite import Suite, run_of
 from experiments.suite.run_config import RunConfig
 
@@ -40,11 +41,13 @@ _STEP = RESOLUTION - 0.006
 
 
 class RateSearch:
-    """The probes of a suite's curves, given the `rows` of the runs that have ended."""
+    """The probes of a suite's curves, given the `history` of its folder."""
 
-    def __init__(self, suite: Suite, rows: Mapping[str, Run]) -> None:
+    def __init__(self, suite: Suite, history: History) -> None:
         self._suite = suite
-        self._points = _points_by_run_id(rows) if suite.p99_limit_ms else {}
+        self._history = history
+        answers = history.answers_among(history.rows.values() if suite.p99_limit_ms else ())
+        self._points = _points_by_run_id(answers)
 
     def probes(
         self, peak: RunConfig, curve: Sequence[RunConfig], at_rate: Callable[[float], RunConfig]
@@ -63,7 +66,9 @@ class RateSearch:
     def measured(self, config: RunConfig) -> Point | None:
         """Return the medians of a point, unless a repeat is missing or has failed."""
         runs = (run_of(self._suite, config, repeat) for repeat in range(self._suite.repeats_min))
-        points = [self._points.get(run.run_id) for run in runs]
+        points = [
+            row and self._points.get(row["run_id"]) for row in map(self._history.answer, runs)
+        ]
         return points[0] if all(points) else None
 
 
@@ -127,9 +132,9 @@ def _halfway_rps(low_rps: float, end_rps: float) -> float:
     return end_rps - math.sqrt((end_rps - low_rps) * (end_rps - end_rps / _STEP))
 
 
-def _points_by_run_id(rows: Mapping[str, Run]) -> dict[str, Point]:
+def _points_by_run_id(rows: Sequence[Run]) -> dict[str, Point]:
     """Return the point of each valid run at a peak or a rate, pooled as the results pool it."""
-    runs = [row for row in rows.values() if row["peak_role"] in (AT, RATE) and is_valid_run(row)]
+    runs = [row for row in rows if row["peak_role"] in (AT, RATE) and is_valid_run(row)]
     if not runs:
         return {}
     table = pd.DataFrame(runs)

@@ -9,13 +9,12 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import assert_never
 
-from msgspec.structs import replace
-
 from experiments.metrics.bottlenecks.detection import REAL_SATURATED_SHARE
 from experiments.model.capacity import LARGE_BATCH_BYTES
 from experiments.runner.planning.sizing import Sizing, round_up
 from experiments.schema.bottleneck import LINKS, Cause, cause_of
 from experiments.schema.rows import Run
+from experiments.suite.fitted import fit
 from experiments.suite.run_config import RunConfig
 
 _UTILIZATION_AIM = 1.25
@@ -63,7 +62,7 @@ class Steps:
         # If nothing was answered, the latency is longer than the run (`load_s`). Assume that it is
         # four times as long. By Little's law, the throughput is then clients / latency.
         expected_rps = row["throughput_rps"] or config.clients / (4 * config.load_s)
-        config = replace(config, dilation=row["dilation"])
+        config = fit(config, {"dilation": row["dilation"]})
         steps = self._steps_for_bottleneck(row)
         if self.is_at_busy_loop(row):
             steps = (partial(self._more_of_everything, row), self._other_options)

@@ -13,6 +13,7 @@ from experiments.runner.planning.sizing import has_real_event_loops
 from experiments.schema.bottleneck import FOLLOWER_LAG_SHARE_MAX, Cause, cause_of, is_peak
 from experiments.schema.rows import Run
 from experiments.schema.validity import is_valid_run
+from experiments.suite.fitted import fit
 from experiments.suite.run_config import RunConfig
 
 Trial = tuple[RunConfig, Run]
@@ -103,4 +104,4 @@ def correct_for_burst(config: RunConfig, row: Run) -> RunConfig | None:
     clients = min(math.ceil(possible_replies / begun_rounds), config.clients - 1)
     if clients < config.client_actors:
         return None
-    return replace(config, clients=clients, dilation=row["dilation"])
+    return fit(replace(config, clients=clients), {"dilation": row["dilation"]})

@@ -15,7 +15,7 @@ from actors.cluster.links import Link
 from experiments.model.link_capacity import link_capacity_rps
 from experiments.runner.planning import fairness
 from experiments.runner.suite_plan import searches_of
-from experiments.storage.answers import Answers
+from experiments.storage.history import History
 from experiments.suite import RunSpec, Suite
 from experiments.suite.definition import Survey, with_soft_quota
 from experiments.suite.run_config import QUOTA_CORES_MIN
@@ -112,7 +112,7 @@ def _link_share(suite: Suite, links: Sequence[Link], pilot: Pilot) -> float:
     def capacity_rps(trial: RunSpec) -> float:
         return link_capacity_rps(trial.config.workload_config(), links)
 
-    trials = searches_of(suite, Answers()).ready()
+    trials = searches_of(suite, History()).ready()
     trials = [each for each in trials if each.config.soft_quota_cores == suite.quota_cores]
     heaviest = {each.config.protocol: each for each in sorted(trials, key=capacity_rps)[::-1]}
     shares = (pilot(trial) / capacity_rps(trial) for trial in heaviest.values())

@@ -1,1 +1,1 @@
-"""Reads the folders of releases up to 1.2, which have no record. It never writes."""
+"""Reads the folders of earlier releases, and those without a usable record. It never writes."""

@@ -1,39 +1,38 @@
-"""Derives the record that a folder of a release up to 1.2 would have.
+"""Reads the record of any release, and derives one for a folder that has none.
 
-Such a folder tells its state by up to three files and a column:
+A folder of a release up to 1.2 tells its state by up to three files:
 
     .unfinished     exists from the first run of a command until it has tried them all
     progress.json   is all that a killed command of an early release leaves
     settled.json    1.2 writes what a finished search was asked, and its reference rate
-    former_rate     marks the runs at request rates that a later command replaced
 """
 
 import os
+import re
 from collections import Counter
-from collections.abc import Iterator
 from pathlib import Path
 
 import msgspec
 import pandas as pd
 
 from experiments.schema.peak_roles import AT, RATE, TRIAL
-from experiments.schema.questions import Question, reset_settings
 from experiments.schema.rates import half_peak_rate_rps
-from experiments.schema.rows import Run, runs_in
-from experiments.schema.validity import is_valid, is_valid_run
-from experiments.storage.acceptance import Acceptance
-from experiments.storage.attempts import planned_id
+from experiments.schema.rows import runs_in
+from experiments.schema.validity import is_valid
+from experiments.storage.importer.attempts import UNKNOWN, search_of
 from experiments.storage.importer.membership import is_of_suite
 from experiments.storage.importer.revisions import Revision
-from experiments.storage.record import Code, Reason, Record, Replacement, Unfinished
+from experiments.storage.importer.suites import OLD_DIGEST_PREFIX
+from experiments.storage.record import Code, Record, Unfinished, content_digest
 from experiments.storage.side_files import read_side_file
+from experiments.storage.table_files import digest
 from experiments.suite import Suite
 
 UNFINISHED_FILE = ".unfinished"
 SETTLED_FILE = "settled.json"
 
-_LENGTHS = ("warmup_s", "duration_s", "cooldown_s")
-"""The first searches changed these settings from a trial to its peak, without saying so."""
+RECORD_DIGESTS = (content_digest, lambda document: digest(msgspec.json.encode(document)))
+"""The ways to check a record. Release 2.0 took the digest of its compact JSON."""
 
 
 class _SettledSuite(msgspec.Struct):
@@ -50,16 +49,29 @@ class _Settled(msgspec.Struct):
     reference_rate_rps: float = 0.0
 
 
+def is_outdated(record: Record, suite_text: bytes) -> bool:
+    """Return whether a release without records has written a folder's suite since its record."""
+    last_lines = suite_text.splitlines()[-1:]
+    is_older = any(line.startswith(OLD_DIGEST_PREFIX.encode()) for line in last_lines)
+    return is_older and bool(record.code.digest)
+
+
+def effect_of_lost_record(runs: pd.DataFrame) -> str:
+    """Return what readers of some runs lack without a record; "" if their release wrote none."""
+    if not re.match(r"[2-9]|\d\d", _release_of(runs)):
+        return ""
+    if runs["settings_id"].iloc[-1].startswith(UNKNOWN):
+        return "runs that were replaced may count"
+    return "its last suite is inferred from suite.toml, and it gets no further runs"
+
+
 def imported_record(
     folder: Path, runs: pd.DataFrame, suite: Suite | None, revision: Revision
 ) -> Record:
     """Return the record of a folder, given all its runs and its suite, if that can be read."""
-    code = Code(str(runs["paxoscope_version"].iloc[-1]) if "paxoscope_version" in runs else "")
-    replaced = dict(_replacements(runs))
+    code = Code(_release_of(runs))
     if suite is None:
-        return Record(
-            code, marked_state(folder), asked=frozenset(runs["run_id"]), replaced=replaced
-        )
+        return Record(code, marked_state(folder), asked=frozenset(runs["run_id"]))
     asked = runs if suite.is_tuned else runs[is_of_suite(runs, suite, revision)]
     settled = read_side_file(folder, SETTLED_FILE, _Settled)
     unfinished = marked_state(folder)
@@ -67,10 +79,8 @@ def imported_record(
         unfinished = "tune" if suite.is_tuned else "run"
     rate_rps = settled.reference_rate_rps if settled else 0.0
     if suite.load and not revision.prices_at_light_load:
-        rate_rps = _former_reference_rps(suite, asked[~asked["run_id"].isin(replaced)])
-    return Record(
-        code, unfinished, rate_rps, suite.survey, {}, frozenset(asked["run_id"]), replaced
-    )
+        rate_rps = _former_reference_rps(suite, asked[asked["round"] > 0])
+    return Record(code, unfinished, rate_rps, suite.survey, {}, frozenset(asked["run_id"]))
 
 
 def marked_state(folder: Path) -> Unfinished:
@@ -107,32 +117,13 @@ def _has_peaks(asked: pd.DataFrame, settled: _Settled, repeats: int) -> bool:
     has_failed = not is_valid(asked).all()
     peaks = (row for row in rows if row["peak_role"] == AT)
     counts = Counter(
-        _search_of(row) for row in peaks if has_failed or row["run_id"] in settled.run_ids
+        search_of(row) for row in peaks if has_failed or row["run_id"] in settled.run_ids
     )
-    return all(counts[_search_of(row)] >= repeats for row in rows)
+    return all(counts[search_of(row)] >= repeats for row in rows)
 
 
-def _replacements(runs: pd.DataFrame) -> Iterator[tuple[str, Replacement]]:
-    first_seeds = runs["seed"] - runs["repeat"]
-    kinds = runs[["run_length", "dilation"]].assign(seed=first_seeds).drop_duplicates()
-    has_one_attempt_each = (runs["run_id"].map(planned_id) == runs["run_id"]).all()
-    if len(kinds) == 1 and has_one_attempt_each and not runs["tuned"].any():
-        return  # No run can replace another. This saves much time.
-    acceptance = Acceptance()
-    rows = runs_in(runs)
-    searches = {_search_of(row): row["run_id"] for row in rows if row["peak_role"] == AT}
-    for row in rows:
-        if row["former_rate"] > 0:
-            yield row["run_id"], Replacement(Reason.FORMER_RATE)
-        elif row["peak_role"] == TRIAL and is_valid_run(row) and _search_of(row) in searches:
-            yield row["run_id"], Replacement(Reason.TRIAL, searches[_search_of(row)])
-        else:
-            acceptance.add(row)
-    yield from acceptance.replaced.items()
-
-
-def _search_of(row: Run) -> object:
-    return reset_settings(Question.of_row(row).point, _LENGTHS)
+def _release_of(runs: pd.DataFrame) -> str:
+    return str(runs["paxoscope_version"].iloc[-1]) if "paxoscope_version" in runs else ""
 
 
 def _former_reference_rps(suite: Suite, runs: pd.DataFrame) -> float:

@@ -13,7 +13,7 @@ from experiments.errors import InputError
 from experiments.runner.progress import time_estimate
 from experiments.runner.progress.suite_estimate import forecast_of
 from experiments.runner.progress.time_estimate import expected_s
-from experiments.runner.suite_plan import plan_of
+from experiments.runner.suite_plan import SuitePlan
 from experiments.runner.sweep import drive
 from experiments.storage.store import ResultsWriter
 from experiments.suite import expand, load_suite
@@ -69,7 +69,7 @@ def test_finished_runs_are_not_counted(tmp_path: Path, capsys: pytest.CaptureFix
 def finish(folder: Path, *settings: str) -> None:
     suite = load_suite("intro", settings)
     with ResultsWriter(folder, suite) as results, FakeBackend() as backend:
-        drive(plan_of(suite, results), lambda runs: (backend, runs), results)
+        drive(SuitePlan(suite, results), lambda runs: (backend, runs), results)
 
 
 @pytest.mark.parametrize("kind", ["precision=5", "peak=true"])

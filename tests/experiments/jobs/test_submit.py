@@ -132,7 +132,7 @@ def test_a_job_continues_the_local_record(tmp_path: Path) -> None:
     suite = with_defaults(Suite(name="tiny", repeats=2, base={"clients": 1, **lengths}))
     with ResultsWriter(home, suite) as results, FakeBackend() as backend:
         run_all(suite, expand(suite)[:1], backend=backend, results=results)
-    submit._copy_previous(suite, results, (), on_head)
+    submit._copy_previous(suite, results, on_head)
     assert store.record_of(on_head) == store.record_of(home)
     assert prepare_sweep(str(on_head / store.SUITE_FILE), on_head).suite == suite
 
@@ -146,7 +146,9 @@ def test_the_package_holds_the_code_the_suite_and_finished_runs(tmp_path: Path) 
     finished, missing = expand(suite)
     with ResultsWriter(home, suite) as results, FakeBackend() as backend:
         run_all(suite, [finished, missing], backend=backend, results=results)
-    copy_previous = partial(submit._copy_previous, suite, results, {missing.run_id})
+    (home / "latency" / f"{missing.run_id}.parquet").unlink()
+    with ResultsWriter(home, suite) as results:
+        copy_previous = partial(submit._copy_previous, suite, results)
     submit._build_job_package(package, copy_previous)
     assert list(store.read_runs(package / "previous_results")["run_id"]) == [finished.run_id]
     names = {path.name for path in package.iterdir()}
@@ -155,6 +157,7 @@ def test_the_package_holds_the_code_the_suite_and_finished_runs(tmp_path: Path) 
     assert {path.name for path in (package / "previous_results").iterdir()} == {
         "suite.toml",
         "record.json",
+        ".record.json",
         "runs.parquet",
     }
     (package / "experiments" / "__init__.py").write_text('__version__ = "9.8.7"')
@@ -177,7 +180,7 @@ def test_a_job_repeats_no_run_that_equals_another(client: FakeClient, tmp_path: 
         with ResultsWriter("results/s", suite) as results, FakeBackend() as backend:
             run_all(suite, expand(suite), backend=backend, results=results)
     with ResultsWriter("results/s", suites[0]) as results:
-        submit._copy_previous(suites[0], results, (), package)
+        submit._copy_previous(suites[0], results, package)
     assert len(store.all_runs(package)) == 4
     client.folder, client.metadata["paxoscope_suite"] = Path("results/s"), suites[0].to_toml()
     assert "(4 runs fetched" in invoke("fetch", JOB, "--out", "home").stdout

@@ -13,7 +13,7 @@ from experiments.metrics.run_result import RunResult
 from experiments.runner.progress.suite_estimate import expected_total_s
 from experiments.runner.progress.time_estimate import expected_s
 from experiments.runner.search import peak_settings
-from experiments.runner.sweep import pending_runs
+from experiments.runner.suite_plan import pending_runs
 from experiments.schema.peak_roles import TRIAL
 from experiments.storage import environment
 from experiments.storage.reproduction_files import read_scores

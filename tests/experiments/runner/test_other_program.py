@@ -15,11 +15,11 @@ from experiments.errors import InputError
 from experiments.metrics.run_result import RunResult
 from experiments.storage import store
 from experiments.storage.notes import read_notes, update_notes
-from experiments.storage.record import RECORD_FILE, Code
+from experiments.storage.record import Code
 from experiments.suite import load_suite
 from tests import released
 from tests.support.fake_real_hosts import FakeRealHosts, fetch, served
-from tests.support.records import mark_unfinished, pretend_edit, pretend_release
+from tests.support.records import lose_record, mark_unfinished, pretend_edit, pretend_release
 
 HERE = Path(released.__file__).parent
 GRID = {"load": "", "clients": [4], "protocol": "jpaxos", "duration_s": 0.2, "warmup_s": 0.1}
@@ -122,7 +122,7 @@ def test_a_dry_run_names_the_new_path_and_moves_nothing(hosts) -> None:
 
 
 def test_no_writer_adds_to_a_folder_without_a_record(hosts) -> None:
-    (hosts.folder / RECORD_FILE).unlink()
+    lose_record(hosts.folder)
     with pytest.raises(InputError), store.ResultsWriter(hosts.folder, load_suite("real_hosts")):
         pass
 

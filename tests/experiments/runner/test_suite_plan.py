@@ -6,8 +6,8 @@ import pytest
 from msgspec.structs import replace
 
 from experiments.runner.plan import Plan
-from experiments.runner.suite_plan import first_stage, plan_of
-from experiments.runner.sweep import drive, pending_runs
+from experiments.runner.suite_plan import SuitePlan, first_stage, pending_runs
+from experiments.runner.sweep import drive
 from experiments.storage.store import ResultsWriter, StoredRuns
 from experiments.suite import RunSpec, Suite
 from tests.support.fake_backend import FakeBackend
@@ -50,7 +50,7 @@ def test_a_plan_that_was_driven_on_two_backends_has_nothing_left(
         FakeBackend() as live,
         FakeBackend() as simulated,
     ):
-        plan = plan_of(suite, results)
+        plan = SuitePlan(suite, results)
         drive(plan, choose, results)
     assert {config.backend for config in live.ran} == {"ray"}
     assert {config.backend for config in simulated.ran} == {"simulation"}

@@ -3,7 +3,6 @@ import logging
 import math
 import shutil
 import signal
-from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 import msgspec
@@ -13,13 +12,11 @@ import pytest
 from experiments.analysis.estimates.points import aggregate_repeats
 from experiments.errors import RunFailed
 from experiments.metrics.run_result import RunResult
-from experiments.runner.events import Retrying, RunEvent, Started
-from experiments.runner.sweep import pending_runs
+from experiments.runner.suite_plan import pending_runs
 from experiments.schema.tables import EVENTS_COLUMNS
 from experiments.storage import store
-from experiments.storage.journal import Row
 from experiments.storage.store import CONFIGURATION_COLUMNS, FIRST_COLUMNS, ResultsWriter
-from experiments.suite import RunSpec, Suite, expand, load_suite
+from experiments.suite import Suite, expand, load_suite
 from experiments.suite.run_config import RunConfig
 from tests.support.fake_backend import REQUESTS_PER_CLIENT_AND_BIN, FakeBackend, measured
 from tests.support.fixed_runs import run_all
@@ -47,16 +44,6 @@ def _fail_spaxos(config: RunConfig) -> RunResult:
     if config.protocol == "spaxos":
         raise RunFailed("no\n  quorum")
     return measured(config)
-
-
-class RestartingBackend(FakeBackend):
-    """A backend that has to start its first run twice."""
-
-    def run_all(self, runs: Iterable[RunSpec]) -> Iterator[RunEvent]:
-        runs = list(runs)
-        yield Started(runs[0])
-        yield Retrying(runs[0], "a process died")
-        yield from super().run_all(runs)
 
 
 @pytest.mark.system
@@ -102,9 +89,7 @@ def test_a_second_sweep_repeats_no_finished_run(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("is_missing", [True, False])
 @pytest.mark.long
-def test_a_run_with_damaged_tables_is_retried(
-    tmp_path: Path, caplog: pytest.LogCaptureFixture, *, is_missing: bool
-) -> None:
+def test_a_run_with_damaged_tables_is_retried(tmp_path: Path, *, is_missing: bool) -> None:
     _sweep(tmp_path, FakeBackend())
     run = expand(SUITE)[3]
     path = tmp_path / "latency" / f"{run.run_id}.parquet"
@@ -113,9 +98,10 @@ def test_a_run_with_damaged_tables_is_retried(
     else:
         path.write_bytes(path.read_bytes()[:-1])
     again = FakeBackend()
-    _sweep(tmp_path, again)
+    (reason, _), *_ = _sweep(tmp_path, again).reports
     assert again.ran == [run.config]
-    assert caplog.messages == [f"a run is repeated, because of damaged or missing tables: {path}"]
+    assert path.name in reason
+    assert store.read_measurement_files(tmp_path)
     store.latency(tmp_path)
 
 
@@ -197,12 +183,6 @@ def test_failed_runs_are_retried_by_the_next_sweep(tmp_path: Path) -> None:
     assert runs["throughput_rps"].notna().all()
 
 
-def test_observers_get_the_reason_for_a_retry(tmp_path: Path) -> None:
-    recorder = _sweep(tmp_path, RestartingBackend(), ONE_RUN)
-    events = [event for event, _ in recorder.reports]
-    assert events == ["started", "a process died", "started", "ok"]
-
-
 def test_a_result_is_stored_even_if_its_capacity_cannot_be_computed(
     tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
@@ -242,10 +222,10 @@ def test_an_internal_error_is_a_failed_run_with_a_logged_stack_trace(
 
 
 def test_a_full_disk_stops_the_sweep(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    def save_on_full_disk(writer: ResultsWriter, row: Row, tables: dict[str, pd.DataFrame]) -> None:
+    def save_on_full_disk(writer: ResultsWriter, attempts: list) -> None:
         raise OSError(errno.ENOSPC, "No space left on device")
 
-    monkeypatch.setattr(ResultsWriter, "save_run", save_on_full_disk)
+    monkeypatch.setattr(ResultsWriter, "save_files", save_on_full_disk)
     backend = FakeBackend()
     with pytest.raises(OSError, match="No space left"):
         _sweep(tmp_path, backend)
@@ -255,13 +235,13 @@ def test_a_full_disk_stops_the_sweep(tmp_path: Path, monkeypatch: pytest.MonkeyP
 def test_ctrl_c_while_a_result_is_saved_does_not_lose_it(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    save = ResultsWriter.save_run
+    save = ResultsWriter.save_files
 
-    def save_interrupted(writer: ResultsWriter, row: Row, tables: dict[str, pd.DataFrame]) -> None:
+    def save_interrupted(writer: ResultsWriter, attempts: list) -> None:
         signal.raise_signal(signal.SIGINT)
-        save(writer, row, tables)
+        save(writer, attempts)
 
-    monkeypatch.setattr(ResultsWriter, "save_run", save_interrupted)
+    monkeypatch.setattr(ResultsWriter, "save_files", save_interrupted)
     with pytest.raises(KeyboardInterrupt):
         _sweep(tmp_path, FakeBackend())
     assert len(store.read_runs(tmp_path)) == 1

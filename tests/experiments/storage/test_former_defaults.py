@@ -9,8 +9,7 @@ from experiments.runner.defaults.suite_defaults import with_defaults
 from experiments.runner.preparation import load_to_run
 from experiments.storage import former_defaults
 from experiments.storage.former_defaults import _as_it_ran, suite_to_rerun
-from experiments.storage.record import read_record
-from experiments.storage.store import SUITE_FILE, ResultsWriter
+from experiments.storage.store import SUITE_FILE, ResultsWriter, stored_record
 from experiments.suite import Suite
 from experiments.suite.definition import Chosen
 from tests import released
@@ -85,7 +84,7 @@ def test_a_default_in_the_record_yields_to_presets_and_stated_values(tmp_path: P
     cases = {"open": {}, "preset": {"profile": "tcp-1gbit"}, "set": {"packet_header_bytes": 9}}
     with ResultsWriter(tmp_path, Suite(name="older", base={"clients": 3}, cases=cases)):
         pass
-    change_record(tmp_path, defaults=read_record(tmp_path).defaults | {"packet_header_bytes": 7})
+    change_record(tmp_path, defaults=stored_record(tmp_path).defaults | {"packet_header_bytes": 7})
     suite, _ = load_to_run(str(tmp_path / SUITE_FILE), {})
     assert [point.packet_header_bytes for point in suite.points()] == [7, 66, 9]
 

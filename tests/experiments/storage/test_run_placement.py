@@ -81,4 +81,5 @@ def test_a_released_folder_has_no_placement_and_no_damage(tmp_path: Path) -> Non
     run_ids = store.read_runs(folder)["run_id"]
     assert read_placement(folder, run_ids[0]) is None
     suite = msgspec.structs.replace(SUITE, name=store.read_suite(folder)["name"])
-    assert store.StoredRuns(folder, suite).load().damaged(run_ids) == {}
+    stored = store.StoredRuns(folder, suite).load()
+    assert not any(stored.damaged_table(stored.history.rows[run_id]) for run_id in run_ids)

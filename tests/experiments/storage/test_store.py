@@ -13,6 +13,7 @@ import pytest
 
 from experiments.schema.tables import TABLES
 from experiments.storage import atomic_files, store
+from experiments.storage.importer.attempts import COLUMNS as OF_ATTEMPTS
 from experiments.storage.importer.rows import ADDED_COLUMNS
 from experiments.storage.store import ResultsWriter
 from experiments.storage.table_files import ResultsError, arrow, digests_of, encode
@@ -37,6 +38,12 @@ def _record(folder: Path, *run_ids: str) -> None:
     with ResultsWriter(folder, SUITE) as writer:
         for run_id in run_ids:
             writer.save_run(row_of(run_id), tables())
+
+
+def _drop_verdicts(folder: Path) -> None:
+    """Make the rows those of a release without verdicts, which the importer has to judge."""
+    path = folder / "runs.parquet"
+    pd.read_parquet(path).drop(columns=[*OF_ATTEMPTS]).to_parquet(path)
 
 
 def _message(folder: Path) -> str:
@@ -79,7 +86,9 @@ def test_rows_that_an_earlier_version_has_added_have_the_default_of_later_column
 ) -> None:
     _record(tmp_path, "a")
     rows = pd.read_parquet(tmp_path / "runs.parquet")
-    earlier = rows.assign(run_id="b").drop(columns=["regions", "kv_zipf_skew", "checksums"])
+    earlier = rows.assign(run_id="b").drop(
+        columns=["regions", "kv_zipf_skew", "checksums", *OF_ATTEMPTS]
+    )
     pd.concat([rows, earlier]).to_parquet(tmp_path / "runs.parquet")
     a, b = store.read_runs(tmp_path).to_dict("records")
     assert (b["regions"], b["kv_zipf_skew"]) == (a["regions"], a["kv_zipf_skew"])
@@ -145,9 +154,10 @@ def test_a_run_with_a_fixed_length_replaces_a_shorter_one_for_readers(tmp_path: 
     with ResultsWriter(tmp_path, SUITE) as writer:
         for row in rows:
             writer.save_run(row, tables())
+    _drop_verdicts(tmp_path)
     assert list(store.read_runs(tmp_path)["run_id"]) == ["other", "failed", "long"]
     with ResultsWriter(tmp_path, SUITE) as writer:
-        assert "short" in writer.rows()
+        assert "short" in writer.history.rows
 
 
 @pytest.mark.system
@@ -168,6 +178,7 @@ def test_equal_runs_in_virtual_time_count_once(tmp_path: Path) -> None:
     with ResultsWriter(tmp_path, SUITE) as writer:
         for row in rows:
             writer.save_run(row, tables())
+    _drop_verdicts(tmp_path)
     counted = ["first", "valid", "later", "failed", "on-Ray", "on-Ray-again"]
     assert list(store.read_runs(tmp_path)["run_id"]) == counted
     assert len(store.all_runs(tmp_path)) == len(rows)
@@ -202,7 +213,7 @@ def test_a_run_is_saved_with_all_its_tables_or_not_at_all(
         with pytest.raises(KeyboardInterrupt):
             writer.save_run(row_of("b"), tables())
         monkeypatch.undo()
-        assert set(writer.rows()) == {"a"}
+        assert set(writer.history.rows) == {"a"}
     assert len(renames) == moment
     assert list(store.read_runs(tmp_path)["run_id"]) == ["a"]
     assert all(set(read(tmp_path)["run_id"]) == {"a"} for read in READERS.values())
@@ -244,6 +255,7 @@ def test_only_results_remain_in_a_folder(tmp_path: Path) -> None:
     assert {path.name for path in tmp_path.iterdir()} == {
         "suite.toml",
         "record.json",
+        ".record.json",
         "runs.parquet",
         *TABLES,
     }
@@ -534,7 +546,7 @@ def test_the_table_of_runs_keeps_its_column_order_and_integers(tmp_path: Path) -
     before = store.all_runs(tmp_path)
     with ResultsWriter(tmp_path, SUITE) as writer:
         writer.save_run(row_of("c") | {"later_version": "1.0"}, measured(CONFIG).tables)
-        assert list(writer.rows()) == ["a", "b", "c"]
+        assert list(writer.history.rows) == ["a", "b", "c"]
     after = store.all_runs(tmp_path)
     assert [*after.columns] == [*before.columns[:-1], "later_version", "checksums"]
     assert (after.dtypes[before.columns] == before.dtypes).all()
@@ -589,9 +601,9 @@ def test_a_journal_is_void_after_another_program_has_replaced_the_table(
     monkeypatch.setattr(store, "SMALL", -1000)
     _kill_after(tmp_path, "b")
     table = pd.read_parquet(tmp_path / "runs.parquet")
-    pd.concat([table, table.assign(run_id="b", commit="other")]).to_parquet(
-        tmp_path / "runs.parquet"
-    )
+    pd.concat(
+        [table, table.assign(run_id="b", commit="other").drop(columns=[*OF_ATTEMPTS])]
+    ).to_parquet(tmp_path / "runs.parquet")
     assert list(store.read_runs(tmp_path)["commit"]) == ["x", "other"]
 
 
@@ -603,7 +615,7 @@ def test_a_reader_sees_every_saved_run(tmp_path: Path, monkeypatch: pytest.Monke
         for number, name in enumerate(names, start=1):
             writer.save_run(row_of(name), EMPTY_TABLES)
             assert list(store.read_runs(tmp_path)["run_id"]) == names[:number]
-            assert list(writer.rows()) == names[:number]
+            assert list(writer.history.rows) == names[:number]
     assert list(pd.read_parquet(tmp_path / "runs.parquet")["run_id"]) == names
 
 
@@ -626,6 +638,6 @@ def test_the_cost_of_a_run_does_not_grow_with_the_sweep(
     files = dict.fromkeys(TABLES, b"")
     with ResultsWriter(tmp_path, SUITE) as writer:
         for number in range(1, 1001):
-            writer.copy_run(row_of(f"run-{number}"), files)
+            writer.save_files([(row_of(f"run-{number}"), files)])
             assert rows_written <= 9 * number
     assert len(store.read_runs(tmp_path)) == 1000

@@ -12,6 +12,7 @@ from actors.host_limits.profiles import PROFILES
 from actors.services.workloads import WORKLOADS
 from actors.systems.registry import SYSTEMS
 from experiments.errors import InputError
+from experiments.storage.history import key_of
 from experiments.suite import Suite, built_in_suites, expand, load_suite, parse
 from experiments.suite.run_config import RunConfig
 
@@ -687,7 +688,7 @@ def test_runs_take_as_long_as_needed_with_a_precision_unless_told_otherwise() ->
 def test_finished_fixed_length_runs_count_towards_a_precision() -> None:
     fixed = Suite(name="s", repeats=2)
     exact = replace(fixed, precision=5.0)
-    assert {run.run_id for run in expand(fixed)} < {run.full_length_id for run in expand(exact)}
+    assert {*map(key_of, expand(fixed))} < {*map(key_of, expand(exact))}
     assert not {run.run_id for run in expand(fixed)} & {run.run_id for run in expand(exact)}
 
 

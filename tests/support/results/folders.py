@@ -62,7 +62,7 @@ def write_results(
         replace_files({path: encode(table) for path, table in files.items()}, folder)
         with suppress(ResultsError):  # Some tests write tables that cannot be read.
             derived = imported_record(folder, all_runs(folder), suite, revision_of(REVISION))
-            results.decide(asked=derived.asked, replaced=derived.replaced)
+            results.decide(asked=derived.asked)
 
 
 def write_suite(folder: Path, name: str, runs: pd.DataFrame, **tables: pd.DataFrame) -> None:

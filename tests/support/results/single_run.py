@@ -24,6 +24,8 @@ def row_of(run_id: str, **values: object) -> Row:
     row |= {"own_digests": "", "unanswered": 0.0}
     row |= {"limited_by": "clients", "busiest_resource": "", **dict.fromkeys(EVIDENCE, 0.0)}
     texts = {"suite": "s", "outcome": "ok", "safety": "ok", "run_id": run_id}
+    row |= {"question_id": run_id, "settings_id": run_id, "attempt": 1, "round": 1, "badness": 0.0}
+    row |= {"verdict": "accepted", "reason": "", "retry_reason": "", "repeat": 0}
     version = {"results_format": RESULTS_FORMAT}
     return row | msgspec.structs.asdict(RunConfig()) | texts | version | values
 

@@ -13,7 +13,7 @@ from dashboards.app.form_links import FormQuery
 from dashboards.app.result_index import ResultIndex
 from experiments.errors import InputError
 from experiments.runner.search.equal_load import EqualLoadPlan
-from experiments.storage.answers import Answers
+from experiments.storage.history import History
 from experiments.suite import parse
 
 RATE = "arrival_rate_rps"
@@ -134,7 +134,7 @@ def test_the_run_count_covers_the_peaks_and_their_rates(
 ) -> None:
     suite = origin_of(settings, load="auto").suite
     assert explanations.runs_text(suite) == f"A search, then up to {runs} runs"
-    assert len(EqualLoadPlan(suite, Answers()).forecast()) <= size.count_runs(suite)
+    assert len(EqualLoadPlan(suite, History()).forecast()) <= size.count_runs(suite)
 
 
 def test_an_empty_field_says_what_automatic_load_does_with_it(tmp_path: Path) -> None:

@@ -10,7 +10,7 @@ from experiments.runner.defaults.corrections import Corrections
 from experiments.runner.defaults.given_loads import points_with_given_load
 from experiments.runner.defaults.suite_defaults import with_defaults
 from experiments.storage import store
-from experiments.storage.answers import Answers
+from experiments.storage.history import History
 from experiments.suite import parse
 from experiments.suite.fitted import fit, unfitted
 from experiments.suite.run_config import RunConfig
@@ -27,7 +27,7 @@ SLOW_LINKS = {
 
 def first_choices(**settings) -> list[RunConfig]:
     suite = with_defaults(parse({"name": "sweep"}, settings))
-    return list(points_with_given_load(suite, Corrections(suite, Answers())))
+    return list(points_with_given_load(suite, Corrections(suite, History())))
 
 
 def rules(results: paxoscope.Results) -> set[str]:

@@ -12,7 +12,7 @@ from experiments.runner.defaults.corrections import Corrections
 from experiments.runner.defaults.given_loads import points_with_given_load
 from experiments.runner.defaults.suite_defaults import with_defaults
 from experiments.storage import store
-from experiments.storage.answers import Answers
+from experiments.storage.history import History
 from experiments.suite import Suite, built_in_suites, load_suite, parse
 from experiments.suite.definition import Chosen
 from experiments.suite.run_config import first_conflict
@@ -185,7 +185,7 @@ def test_a_stored_suite_leaves_open_what_the_user_did():
 def test_a_built_in_suite_states_all_that_its_rows_depend_on(name):
     suite = with_defaults(load_suite(name))
     assert suite.chosen == Chosen()
-    points = points_with_given_load(suite, Corrections(suite, Answers()))
+    points = points_with_given_load(suite, Corrections(suite, History()))
     assert not any(point.fitted for point in points)
 
 

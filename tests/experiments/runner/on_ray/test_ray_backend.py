@@ -23,9 +23,9 @@ from experiments.metrics.run_result import RunResult
 from experiments.metrics.stopping_rule import StoppingRule
 from experiments.runner import run_rows
 from experiments.runner.on_ray.machine_speed import invalidate_if_late
-from experiments.runner.on_ray.ray_backend import DOUBLINGS_MAX, RayBackend
+from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.runner.on_ray.ray_connection import RayConnection
-from experiments.runner.sweep import pending_runs
+from experiments.runner.suite_plan import pending_runs
 from experiments.schema.bottleneck import Cause
 from experiments.schema.tables import EVENTS_COLUMNS, TABLES
 from experiments.storage import environment, store
@@ -332,6 +332,7 @@ def test_a_failed_start_of_ray_is_reported_and_leaves_no_process(
 # --- Retries ------------------------------------------------------------------------------------
 
 
+DOUBLINGS_MAX = 5
 LIMITED = Suite(name="s", base=SHORT | {"profile": "ethernet-100mbit", "dilation": 2})
 
 
@@ -390,7 +391,7 @@ def test_a_run_that_falls_behind_is_retried_with_more_dilation(
     machine = Machine(keeps_up_from=8)
     reports = [reason for reason, _ in machine.sweep(tmp_path, monkeypatch).reports]
     assert machine.dilations == [2, 4, 8]
-    reason = "this machine was too slow; repeating it {} times slower than real time"
+    reason = "this machine was too slow; repeating it with dilation={}"
     assert reports == ["started", reason.format(4), "started", reason.format(8), "started", "ok"]
     (row,) = store.read_runs(tmp_path).to_dict("records")
     assert (row["outcome"], row["dilation"]) == ("ok", 8)
@@ -540,14 +541,15 @@ def test_a_run_during_which_ray_dies_is_retried_on_a_new_ray(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     recorder = Machine(deaths=1).sweep(tmp_path, monkeypatch)
-    reason = "Ray died and was restarted; repeating the run"
+    reason = "Ray died and was restarted; repeating it"
     assert [report for report, _ in recorder.reports] == ["started", reason, "started", "ok"]
 
 
 @pytest.mark.parametrize(("deaths", "is_own"), [(1, False), (2, True)])
-def test_a_sweep_stops_without_a_failed_row_if_ray_is_lost(
+def test_a_sweep_stops_without_a_row_for_the_run_that_has_lost_ray_for_good(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, deaths: int, is_own: bool
 ) -> None:
     with pytest.raises(ConnectionFailed, match="Ray "):
         Machine(deaths=deaths, is_own=is_own).sweep(tmp_path, monkeypatch)
-    assert not (tmp_path / store.RUNS_FILE).exists()
+    with ResultsWriter(tmp_path, LIMITED) as results:
+        assert [row["verdict"] for row in results.history.rows.values()] == ["retry"] * is_own

@@ -5,7 +5,6 @@ import shutil
 from collections.abc import Callable
 from pathlib import Path
 
-import pandas as pd
 import pytest
 from msgspec.structs import replace
 
@@ -17,13 +16,14 @@ from experiments.errors import ConnectionFailed, RunFailed
 from experiments.jobs.run_download import RemoteFolder, download_runs
 from experiments.metrics.run_result import RunResult
 from experiments.runner.on_ray.placement_floor import PlacementFloor
-from experiments.runner.on_ray.ray_backend import NODE_LOSSES_MAX, RayBackend
+from experiments.runner.on_ray.ray_backend import RayBackend
 from experiments.runner.on_ray.ray_connection import RayConnection
 from experiments.runner.on_ray.sweep_nodes import REPLACEMENT_S, SweepNodes
 from experiments.runner.preparation import prepare_sweep
+from experiments.runner.suite_plan import missing_runs
 from experiments.runner.suite_run import run_suite
-from experiments.runner.sweep import missing_runs
 from experiments.storage import store
+from experiments.storage.placements import MISPLACED
 from experiments.suite import Suite, expand
 from experiments.suite.run_config import RunConfig
 from experiments.terminal import Terminal
@@ -126,7 +126,7 @@ def test_a_duet_gets_its_nodes_from_the_autoscaler_again_and_releases_them(lab: 
 
 @pytest.mark.long
 def test_a_run_that_keeps_losing_nodes_fails(lab: Lab) -> None:
-    lab.during_runs = [lab.crash] * (NODE_LOSSES_MAX + 1)
+    lab.during_runs = [lab.crash] * 4
     assert lab.sweep(new_nodes=9) == [0, 3]
 
 
@@ -154,9 +154,8 @@ def test_a_stored_misplaced_run_is_not_pooled_but_retried_and_kept(lab: Lab) -> 
     _, run_id = store.read_runs(lab.folder)["run_id"]
     counters = (lab.folder / f"counters/{run_id}.parquet").read_bytes()
     assert lab.sweep(new_nodes=4) == [3, 3]
-    (kept,) = (lab.folder / store.REPLACED_FOLDER).iterdir()
-    assert (kept / "counters.parquet").read_bytes() == counters
-    assert pd.read_parquet(kept / "run.parquet")["nodes"].to_list() == [2]
+    assert (lab.folder / f"counters/{run_id}.parquet").read_bytes() == counters
+    assert store.all_runs(lab.folder)["nodes"].to_list() == [3, 2, 3]
 
 
 @pytest.mark.long
@@ -189,7 +188,7 @@ def test_a_run_beside_its_clients_is_retried_once_they_have_a_node(lab: Lab) -> 
     lab.during_runs = [lab.launch]
     lab.sweep(new_nodes=3)
     assert store.read_runs(lab.folder)["clients_apart"].to_list() == [1, 1]
-    assert len(list((lab.folder / store.REPLACED_FOLDER).iterdir())) == 1
+    assert store.all_runs(lab.folder)["retry_reason"].to_list() == ["", "", MISPLACED]
 
 
 @pytest.mark.long

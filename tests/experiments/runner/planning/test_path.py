@@ -10,7 +10,7 @@ from experiments.extras.advice.question import Question
 from experiments.runner.planning.load import expected_load
 from experiments.runner.planning.path import request_path
 from experiments.runner.search.peak_search import PeakPlan
-from experiments.storage.answers import Answers
+from experiments.storage.history import History
 from experiments.suite import parse
 from tests.properties.drawn import row
 from tests.support.own_protocols import load
@@ -85,7 +85,7 @@ def test_the_first_trial_of_a_protocol_with_one_more_round_trip_is_its_peak(
     base = FAR | {"backend": "simulation"}
     axes = {"protocol": ["jpaxos", asks_first]}
     suite = parse({"name": "far", "peak": True, "base": base, "axes": axes})
-    usual, search = PeakPlan(suite, Answers()).searches
+    usual, search = PeakPlan(suite, History()).searches
     trial = search.next.config
     assert trial.window > usual.next.config.window
     found = row(trial)

@@ -10,8 +10,8 @@ from experiments.analysis.sweep import Sweep
 from experiments.analysis.variation import matching
 from experiments.runner.planning.windows import with_planned_windows
 from experiments.runner.preparation import prepare_sweep
+from experiments.runner.suite_plan import missing_runs
 from experiments.runner.suite_run import run_suite
-from experiments.runner.sweep import missing_runs
 from experiments.schema.points import varying_settings
 from experiments.storage import store
 from experiments.suite import Suite, load_suite, parse, run_of

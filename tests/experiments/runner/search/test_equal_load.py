@@ -10,7 +10,7 @@ from experiments.errors import InputError
 from experiments.runner.progress.suite_estimate import forecast_of
 from experiments.runner.search.equal_load import EqualLoadPlan
 from experiments.storage import has_placement
-from experiments.storage.answers import Answers
+from experiments.storage.history import History
 from experiments.suite import load_suite, parse
 
 SUITE = """
@@ -32,7 +32,7 @@ BOTH = {"protocol": ["jpaxos", "spaxos"]}
 def rates_by_point(peaks_rps, axes=BOTH, **top_level):
     """Return the rates that follow searches whose first trials reach these peaks, or fail."""
     suite = parse({"name": "x", "load": "auto", "base": HOSTS, "axes": axes, **top_level})
-    plan = EqualLoadPlan(suite, Answers())
+    plan = EqualLoadPlan(suite, History())
     for trial, peak_rps in zip(plan.ready(), peaks_rps, strict=True):
         row = asdict(trial.config) | {
             "outcome": "ok" if peak_rps else "failed",

@@ -7,7 +7,7 @@ import paxoscope
 from experiments.runner.preparation import prepare_sweep
 from experiments.runner.search.equal_load import EqualLoadPlan
 from experiments.schema.bottleneck import SATURATED_SHARE
-from experiments.storage.answers import Answers
+from experiments.storage.history import History
 from experiments.suite import parse
 from experiments.suite.run_config import config_of
 from experiments.terminal import Terminal
@@ -22,7 +22,7 @@ def suite_of(cases=None, **base):
 
 
 def searched(suite) -> EqualLoadPlan:
-    plan = EqualLoadPlan(suite, Answers())
+    plan = EqualLoadPlan(suite, History())
     for search in plan.searches:
         while search.next:
             search.add(row(search.next.config, with_cause=True))
@@ -58,7 +58,7 @@ def test_a_case_without_a_peak_is_named_at_once_and_keeps_its_clients(tmp_path) 
     said = notes(suite, tmp_path)
     assert "single" in said
     assert "three" not in said
-    three, single = EqualLoadPlan(suite, Answers()).searches
+    three, single = EqualLoadPlan(suite, History()).searches
     single.add(row(single.next.config, with_cause=True))
     assert single.next is None
     assert (three.has_peak, single.has_peak) == (True, False)
@@ -66,7 +66,7 @@ def test_a_case_without_a_peak_is_named_at_once_and_keeps_its_clients(tmp_path) 
 
 def test_a_search_stops_shedding_clients_if_that_leaves_it_above_the_capacity() -> None:
     suite = suite_of(**HOSTS, request_bytes=1000, warmup_s=1, duration_s=2)
-    (search,) = EqualLoadPlan(suite, Answers()).searches
+    (search,) = EqualLoadPlan(suite, History()).searches
     first = row(search.next.config, with_cause=True)
     rate_rps = 1.03 * first["capacity_rps"]
     while search.next:
@@ -77,7 +77,7 @@ def test_a_search_stops_shedding_clients_if_that_leaves_it_above_the_capacity() 
 
 def test_slow_execution_gets_about_as_many_clients_as_it_needs() -> None:
     suite = suite_of(**HOSTS, cpu_us_per_executed_request=300_000)
-    (trial,) = EqualLoadPlan(suite, Answers()).ready()
+    (trial,) = EqualLoadPlan(suite, History()).ready()
     assert trial.config.clients <= 16
 
 

@@ -16,7 +16,7 @@ from experiments.runner.search.peak_search import PeakPlan
 from experiments.runner.search.trials import best_trial
 from experiments.schema.bottleneck import RESOURCES
 from experiments.storage import store
-from experiments.storage.answers import Answers
+from experiments.storage.history import History
 from experiments.suite import parse
 from experiments.suite.run_config import UNPLANNED_WINDOWS, RunConfig
 from tests.benchmarks import peaks as benchmark
@@ -105,19 +105,19 @@ def test_an_interrupted_search_goes_on_with_its_next_trial() -> None:
     base = {"backend": "simulation", "profile": "ethernet-10mbit", "network_delay_ms": 20}
     base |= {"window": 1, "request_bytes": 1000}
     suite = parse({"name": "narrow", "peak": True, "base": base})
-    plan, rows = PeakPlan(suite, Answers()), {}
+    plan, rows = PeakPlan(suite, History()), {}
     for _ in range(2):
         (trial,) = plan.ready()
         rows[trial.run_id] = benchmark.measure(suite, trial)
         plan.searches[0].add(rows[trial.run_id])
-        assert PeakPlan(suite, Answers(rows.values())).ready() == plan.ready()
+        assert PeakPlan(suite, History(rows.values())).ready() == plan.ready()
     assert len(rows) == 2
 
 
 def test_an_unsafe_trial_becomes_the_result_of_its_search() -> None:
     base = {"backend": "simulation", "profile": "ethernet-10mbit", "network_delay_ms": 50}
     suite = parse({"name": "unsafe", "peak": True, "loads_below_peak": 0, "base": base})
-    (search,) = PeakPlan(suite, Answers()).searches
+    (search,) = PeakPlan(suite, History()).searches
     row = {"outcome": "ok", "safety": "ok", "throughput_rps": 8500.0, "capacity_rps": 17e3}
     row |= {"limited_by": "clients", "busiest_share": 0.5, "dilation": 1.0}
     search.add(row)
@@ -204,7 +204,7 @@ def _trials_on_real_hosts(
     """Return the trials and the peak, on hosts that gain from larger batches."""
     base = {"protocol": "jpaxos", "request_bytes": 20}
     suite = parse({"name": "real", "peak": True, "loads_below_peak": 0, "base": base, **top_level})
-    (search,) = PeakPlan(suite, Answers()).searches
+    (search,) = PeakPlan(suite, History()).searches
     while search.next:
         clients = search.next.config.clients
         row = {"outcome": "ok", "safety": "ok", "capacity_rps": math.nan, "dilation": 1.0}
@@ -234,7 +234,7 @@ def test_a_busy_cpu_gets_more_clients_and_larger_batches_until_that_gains_nothin
 
 def test_a_search_crosses_a_plateau_of_one_step() -> None:
     suite = parse({"name": "real", "peak": True, "base": {"request_bytes": 65_536}})
-    (search,) = PeakPlan(suite, Answers()).searches
+    (search,) = PeakPlan(suite, History()).searches
     for rate_rps in (894, 927, 1500, 1510, 1490):
         row = {"outcome": "ok", "safety": "ok", "capacity_rps": math.nan, "dilation": 1.0}
         row |= {"limited_by": "machine", "busiest_share": 0.5, "busiest_resource": ""}
@@ -282,7 +282,7 @@ def test_without_batching_the_window_covers_the_requests_of_a_round_trip() -> No
     """With 3 hosts, the leader sends 6,200 requests/s twice, and a round trip takes 0.2 s."""
     hosts = {"profile": "ethernet-100mbit", "network_delay_ms": 100, "request_bytes": 1000}
     base = {"backend": "simulation", "protocol": "multipaxos", **hosts}
-    (first,) = PeakPlan(parse({"name": "far", "peak": True, "base": base}), Answers()).ready()
+    (first,) = PeakPlan(parse({"name": "far", "peak": True, "base": base}), History()).ready()
     assert first.config.window > 6200 * 0.2
 
 

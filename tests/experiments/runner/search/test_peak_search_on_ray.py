@@ -5,8 +5,7 @@ from pathlib import Path
 import pytest
 
 from experiments.runner.on_ray.ray_backend import RayBackend
-from experiments.runner.suite_plan import resolved
-from experiments.runner.sweep import pending_runs
+from experiments.runner.suite_plan import pending_runs, resolved
 from experiments.schema.bottleneck import Cause
 from experiments.storage import store
 from experiments.storage.store import ResultsWriter
@@ -26,7 +25,7 @@ def test_the_peak_is_what_a_modelled_disk_can_write(live: RayBackend, tmp_path: 
     with ResultsWriter(tmp_path, suite) as results:
         while runs := pending_runs(suite, results):
             run_all(resolved(suite, results), runs, backend=live, results=results)
-            assert set(results.outcomes().values()) == {"ok"}
+            assert set(store.read_runs(tmp_path)["outcome"]) == {"ok"}
     (peak,) = store.read_runs(tmp_path).to_dict("records")
     assert (peak["peak_role"], peak["limited_by"]) == ("at", Cause.DISK)
     assert peak["throughput_rps"] == pytest.approx(0.4e6 / 1008, rel=0.1)

@@ -20,10 +20,10 @@ pytestmark = pytest.mark.system
 JPAXOS = {"protocol": "jpaxos"}
 
 
-def begin_job(home, retried_ids, job) -> None:
+def begin_job(home, job) -> None:
     suite = prepare_sweep(str(home / store.SUITE_FILE), home).suite
     with store.ResultsWriter(home, suite) as results:
-        _copy_previous(suite, results, retried_ids, job)
+        _copy_previous(suite, results, job)
 
 
 def interrupted_at(role: str, count: int):
@@ -122,8 +122,6 @@ def test_a_retried_trial_that_raises_the_peak_gets_its_own_runs(hosts, tmp_path)
         RunResult.failed("lost") if len(hosts.ran) == 2 else served(config)
     )
     hosts.run(**ONE_RATE)
-    earlier = store.all_runs(hosts.folder).assign(started_at="2020-01-01T00:00:00+00:00")
-    earlier.to_parquet(hosts.folder / store.RUNS_FILE)
     hosts.behave = served
     assert set(hosts.run(**ONE_RATE).runs["run_id"]) == whole
     assert set(paxoscope.runs(hosts.folder)["run_id"]) == whole
@@ -134,7 +132,7 @@ def test_a_job_and_its_fetched_copy_have_nothing_to_run(hosts, tmp_path) -> None
     home, job = tmp_path / "home", tmp_path / "job"
     fetch(hosts.folder, home)
     job.mkdir()
-    begin_job(home, (), job)
+    begin_job(home, job)
     for hosts.folder in (home, job):
         hosts.run(**JPAXOS)
         assert not hosts.ran
@@ -146,8 +144,8 @@ def test_a_search_with_other_settings_takes_no_stored_trial(hosts) -> None:
     def trials(**change):
         source = str(hosts.folder / store.SUITE_FILE)
         suite = prepare_sweep(source, hosts.folder, overrides=change).suite
-        answers = store.StoredRuns(hosts.folder, suite).load().answers()
-        (search,) = searches_of(suite, answers).searches
+        history = store.StoredRuns(hosts.folder, suite).load().history
+        (search,) = searches_of(suite, history).searches
         return search.trials
 
     assert trials()
@@ -213,9 +211,9 @@ def test_a_job_retries_only_the_failed_rate_of_a_finished_curve(hosts, tmp_path)
     hosts.behave = lambda config: (
         RunResult.failed("lost") if config.arrival_rate_rps > 40_000 else served(config)
     )
-    (failed_id,) = hosts.run(**JPAXOS).failures["run_id"]
+    assert len(hosts.run(**JPAXOS).failures) == 1
     (job := tmp_path / "job").mkdir()
-    begin_job(hosts.folder, [failed_id], job)
+    begin_job(hosts.folder, job)
     hosts.folder, hosts.behave = job, served
     assert hosts.run(**JPAXOS)
     assert {config.arrival_rate_rps for config in hosts.ran} == {41_000}

@@ -11,7 +11,7 @@ from experiments.runner.preparation import prepare_sweep
 from experiments.runner.search.equal_load import EqualLoadPlan
 from experiments.runner.search.peak_search import PeakPlan
 from experiments.storage import store
-from experiments.storage.answers import Answers
+from experiments.storage.history import History
 from experiments.suite import parse
 from tests.support.fake_backend import FakeBackend
 from tests.support.fake_real_hosts import served
@@ -38,7 +38,7 @@ def fair_settings(plan: PeakPlan) -> tuple[int, str]:
 )
 def test_only_unmodelled_hosts_are_pinned_and_wait(base, top_level, expected):
     suite = parse({"name": "x", "load": "auto", "base": base, **top_level})
-    assert fair_settings(EqualLoadPlan(suite, Answers())) == expected
+    assert fair_settings(EqualLoadPlan(suite, History())) == expected
 
 
 @pytest.mark.parametrize(("link_mbit_s", "batch_bytes"), [(10, 8192), (100, 65_507), (0, 65_507)])
@@ -53,7 +53,7 @@ def test_a_batch_leaves_a_slow_link_within_20_ms(link_mbit_s: float, batch_bytes
             "base": {"protocol": "jpaxos"},
         }
     )
-    (trial,) = EqualLoadPlan(suite, Answers()).ready()
+    (trial,) = EqualLoadPlan(suite, History()).ready()
     assert trial.config.batch_bytes_max == batch_bytes
 
 
@@ -68,7 +68,7 @@ def test_hosts_whose_quota_keeps_a_slow_link_idle_keep_large_batches() -> None:
             "base": {"protocol": "jpaxos"},
         }
     )
-    (trial,) = EqualLoadPlan(suite, Answers()).ready()
+    (trial,) = EqualLoadPlan(suite, History()).ready()
     assert (trial.config.batch_bytes_max, trial.config.cores_per_host) == (65_507, 0)
 
 
@@ -77,13 +77,13 @@ def test_a_link_bound_leader_has_a_second_window_of_requests_waiting(protocol, c
     survey = PINNED["survey"] | {"link_mbit_s": 100}
     base = {"protocol": protocol, "request_bytes": 4096}
     suite = parse({"name": "x", "load": "auto", "survey": survey, "base": base})
-    (trial,) = EqualLoadPlan(suite, Answers()).ready()
+    (trial,) = EqualLoadPlan(suite, History()).ready()
     assert trial.config.clients == clients
 
 
 def test_a_plain_peak_search_keeps_its_defaults() -> None:
     suite = parse({"name": "x", "peak": True, **PINNED})
-    assert fair_settings(PeakPlan(suite, Answers())) == (0, "leave_behind")
+    assert fair_settings(PeakPlan(suite, History())) == (0, "leave_behind")
 
 
 @pytest.mark.system

@@ -9,7 +9,7 @@ import pytest
 
 import paxoscope
 from experiments.storage import store
-from experiments.storage.record import Code, Reason
+from experiments.storage.record import Code
 from tests import released
 
 HERE = Path(released.__file__).parent
@@ -79,5 +79,7 @@ def test_a_former_rate_stays_replaced(tmp_path: Path) -> None:
     runs = pd.read_parquet(path)
     run_id = runs.loc[runs["arrival_rate_rps"].idxmax(), "run_id"]
     runs.assign(former_rate=(runs["run_id"] == run_id).astype(float)).to_parquet(path)
-    assert store.record_of(path.parent).replaced[run_id].reason is Reason.FORMER_RATE
+    assert store.all_runs(path.parent).query("round == 0 and reason != ''").run_id.tolist() == [
+        run_id
+    ]
     assert run_id not in set(paxoscope.runs(path.parent)["run_id"])

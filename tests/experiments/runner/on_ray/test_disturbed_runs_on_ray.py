@@ -11,7 +11,6 @@ from experiments.metrics.disturbance import are_disturbed
 from experiments.runner.observer import SweepObserver
 from experiments.runner.suite_run import Command
 from experiments.storage import store
-from experiments.storage.record import Reason
 from experiments.suite import RunSpec, Suite
 from experiments.terminal import Terminal
 
@@ -52,4 +51,5 @@ def test_a_run_beside_a_busy_program_is_replaced_once_that_has_ended(tmp_path: P
     assert list(are_disturbed(finished.runs)) == [False] * SUITE.repeats_min
     attempts = store.all_runs(tmp_path)
     assert are_disturbed(attempts)[0]
-    assert store.record_of(tmp_path).replaced[attempts["run_id"][0]].reason is Reason.DISTURBED
+    assert attempts["verdict"][0] == "retry"
+    assert attempts["run_id"][0] not in set(finished.runs["run_id"])

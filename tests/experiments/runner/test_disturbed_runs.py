@@ -12,18 +12,17 @@ from experiments.analysis.estimates.ratio import Verdict
 from experiments.analysis.sweep import Sweep
 from experiments.analysis.sweep_context import SweepContext
 from experiments.jobs.submit import _copy_previous
+from experiments.runner.judge import DISTURBED, TIME_SHARE_MAX
 from experiments.runner.progress.monitor import ProgressWriter
 from experiments.runner.progress.time_estimate import expected_s
-from experiments.runner.remeasuring import RETRIES_MAX, TIME_SHARE_MAX
-from experiments.runner.sweep import missing_runs
+from experiments.runner.suite_plan import missing_runs
 from experiments.schema.measures import MEDIAN, THROUGHPUT
 from experiments.storage import store
-from experiments.storage.attempts import planned_id
-from experiments.storage.record import RECORD_FILE, Reason
 from experiments.suite import Suite
 from tests.support.busy_hosts import IDLE_SHARE, BusyHosts
 from tests.support.fake_backend import use_fake_backends
 from tests.support.fake_real_hosts import fetch
+from tests.support.records import lose_record
 
 BASE = {
     "backend": "ray", "clients": 400, "soft_quota_cores": 0,
@@ -50,11 +49,11 @@ def shares(folder: Path) -> list[float]:
 
 
 def discarded(folder: Path) -> list[float]:
-    """Return the background of the attempts that the record has replaced as disturbed."""
-    runs, record = store.all_runs(folder).set_index("run_id"), store.record_of(folder)
-    run_ids = [key for key, each in record.replaced.items() if each.reason is Reason.DISTURBED]
-    assert all(planned_id(record.replaced[key].by) == planned_id(key) for key in run_ids)
-    return sorted(runs.loc[run_ids, "background_cpu_share"])
+    """Return the background of the attempts that do not count. Each has asked for a retry."""
+    runs = store.all_runs(folder)
+    runs = runs[~runs["run_id"].isin(store.read_runs(folder)["run_id"])]
+    assert set(runs["verdict"]) <= {"retry"}
+    return sorted(runs["background_cpu_share"])
 
 
 def test_a_sweep_on_a_calm_machine_repeats_nothing_and_has_nothing_missing(hosts) -> None:
@@ -73,14 +72,14 @@ def test_a_disturbed_run_is_measured_again_after_a_wait(hosts, capsys) -> None:
     assert (shares(hosts.folder), discarded(hosts.folder)) == ([IDLE_SHARE] * RUNS, [0.3])
     assert "busy-machine" not in set(results.warnings["rule"])
     assert "30%" in "".join(capsys.readouterr())
-    assert not store.timeline(hosts.folder, store.record_of(hosts.folder).replaced).empty
+    assert not store.timeline(hosts.folder, ids(hosts)[:1]).empty
 
 
 @pytest.mark.parametrize("attempts", [(0.2, 0.3, 0.4), (0.4, 0.2, 0.3), (0.4, 0.3, 0.2)])
 def test_the_least_disturbed_of_three_attempts_is_kept(hosts, attempts) -> None:
     hosts.disturb(*attempts)
     results = hosts.run(GRID)
-    assert max(Counter(ids(hosts)).values()) == 1 + RETRIES_MAX
+    assert max(Counter(ids(hosts)).values()) == 1 + DISTURBED.retries_max
     assert shares(hosts.folder) == [0.2, *[IDLE_SHARE] * (RUNS - 1)]
     assert discarded(hosts.folder) == [0.3, 0.4]
     assert list(results.warnings["rule"]).count("busy-machine") == 1
@@ -178,7 +177,7 @@ def test_a_crash_before_the_row_of_a_better_attempt_leaves_the_best_stored_one(
 def test_a_failed_attempt_replaces_no_result(hosts) -> None:
     hosts.disturb(0.3)
     hosts.edit = lambda result: (
-        result._replace(outcome="a host died", safety="") if 1 < len(ids(hosts)) < 4 else result
+        result._replace(outcome="a host died", safety="") if len(ids(hosts)) == 2 else result
     )
     assert set(hosts.run(GRID).runs["outcome"]) == {"ok"}
     assert shares(hosts.folder) == [0.3, *[IDLE_SHARE] * (RUNS - 1)]
@@ -200,7 +199,7 @@ def test_a_lost_record_is_rebuilt_with_the_same_attempts(hosts) -> None:
     hosts.disturb(0.4, 0.2, 0.3)
     hosts.run(GRID)
     accepted = list(store.read_runs(hosts.folder)["run_id"])
-    (hosts.folder / RECORD_FILE).unlink()
+    lose_record(hosts.folder)
     assert list(store.read_runs(hosts.folder)["run_id"]) == accepted
 
 
@@ -237,7 +236,7 @@ def test_a_search_builds_on_the_attempts_that_it_keeps(tmp_path: Path) -> None:
 def test_a_calm_command_completes_a_search_from_a_busy_machine(hosts, settings) -> None:
     hosts.background = lambda _: 0.2
     hosts.run("real_hosts", **settings)
-    assert max(Counter(ids(hosts)).values()) <= 1 + RETRIES_MAX
+    assert max(Counter(ids(hosts)).values()) <= 1 + DISTURBED.retries_max
     hosts.disturb()
     hosts.run("real_hosts", **settings)
     assert "trial" not in {run.config.peak_role for run in hosts.attempts}
@@ -254,7 +253,7 @@ def test_a_job_adds_its_attempts_to_those_at_home(hosts, tmp_path: Path, on_clus
     suite = Suite.from_toml((home / store.SUITE_FILE).read_text())
     job.mkdir()
     with store.ResultsWriter(home, suite) as results:
-        _copy_previous(suite, results, (), job)
+        _copy_previous(suite, results, job)
     hosts.folder, hosts.background = job, lambda _: on_cluster
     hosts.run(GRID)
     fetch(job, home)

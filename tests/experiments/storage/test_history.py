@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 from msgspec.structs import replace
 
-from experiments.runner.sweep import pending_runs
+from experiments.runner.suite_plan import pending_runs
 from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite, run_of
 from tests.support.fake_backend import FakeBackend
@@ -23,6 +23,6 @@ def test_later_and_resumed_repeats_get_the_windows_of_the_first(tmp_path: Path) 
     assert [config.window for config in backend.ran] == [7, 7]
 
     with ResultsWriter(tmp_path, SUITE) as results:
-        resumed = map(results.answers().with_windows, pending_runs(SUITE, results))
+        resumed = map(results.history.with_windows, pending_runs(SUITE, results))
         found = [(run.config.clients, run.config.window, run.has_final_windows) for run in resumed]
     assert sorted(found) == [(10, 7, True), *[(20, other_point.window, False)] * 3]
