@@ -14,6 +14,7 @@ from msgspec.structs import replace
 from rich.text import Text
 
 from experiments import __version__
+from experiments.runner.input_files import input_files
 from experiments.schema.peak_roles import TRIAL
 from experiments.schema.validity import OK
 from experiments.storage import measuring_code, store
@@ -32,9 +33,13 @@ class OtherProgram(NamedTuple):
     code: Code
     has_answer: bool
     """Whether the stored result stands, so that nothing runs."""
+    settings: object = ()
+    """What the user has given the command, as `input_files` takes it."""
 
     @classmethod
-    def find(cls, folder: Path, is_answered: Callable[[], bool]) -> Self | None:
+    def find(
+        cls, folder: Path, is_answered: Callable[[], bool], settings: object = ()
+    ) -> Self | None:
         """Return None if this code may add runs to a folder. Raise ResultsError.
 
         `is_answered` tells whether the folder has finished what the command asks for.
@@ -43,14 +48,15 @@ class OtherProgram(NamedTuple):
             return None
         measuring_code.require_unedited()
         is_edited = code.digest and code.release == __version__
-        return cls(folder, code, not is_edited and is_answered())
+        return cls(folder, code, not is_edited and is_answered(), settings)
 
     def describe(self, console: Terminal) -> None:
         """Say what `resolve` would do. Raise ResultsError if it would refuse."""
         if self.has_answer:
             self.resolve(console)
         else:
-            self._announce(console, f"would be moved to {aside_path(self.folder, self.code)}")
+            path = aside_path(self.folder, self.code, input_files(self.settings))
+            self._announce(console, f"would be moved to {path}")
 
     def resolve(self, console: Terminal) -> Path | None:
         """Announce the stored result, or set the folder aside and return its new path."""
@@ -61,7 +67,7 @@ class OtherProgram(NamedTuple):
             )
             console.print(Text(text, "yellow"))
             return None
-        path = set_aside(self.folder, self.code)
+        path = set_aside(self.folder, self.code, input_files(self.settings))
         self._announce(console, f"was moved to {path}")
         return path
 

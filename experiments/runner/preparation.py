@@ -2,11 +2,11 @@
 
 import os
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from msgspec.structs import replace
 
@@ -46,6 +46,8 @@ class PreparedSweep(NamedTuple):
     folder: Path
     origin: Path | None = None
     """The result folder that the suite came from. It may be `folder` itself."""
+    given: tuple[object, ...] = ()
+    """The suite as the user gave it, with the paths of files that have been read into it."""
 
     @property
     def parent(self) -> Path | None:
@@ -59,7 +61,9 @@ class PreparedSweep(NamedTuple):
 
     def other_program(self) -> OtherProgram | None:
         """Return what happens to the folder if other code began it. Raise ResultsError."""
-        found = OtherProgram.find(self.folder, lambda: has_finished(self.folder, self.suite))
+        found = OtherProgram.find(
+            self.folder, partial(has_finished, self.folder, self.suite), self.given
+        )
         if found:  # A folder with another suite's results is refused, and not moved.
             store.StoredRuns(self.folder, self.suite).load()
         return found
@@ -99,7 +103,11 @@ def prepare_sweep(
     survey. The suite gets Paxoscope's defaults, unless it is to run `as_stated`. Raise InputError.
     """
     overrides = overrides or {}
-    suite, reasons = load_to_run(source, overrides) if isinstance(source, str) else (source, [])
+    given: list[object] = [source, overrides]
+    if isinstance(source, str):
+        suite, reasons = load_to_run(source, overrides, given.append)
+    else:
+        suite, reasons = source, []
     if isinstance(source, str) and Path(source).name == store.SUITE_FILE:
         runs_file = expand_home(source).with_name(store.RUNS_FILE)
         origin = runs_file.parent if runs_file.is_file() else None
@@ -113,13 +121,21 @@ def prepare_sweep(
     if console:
         for note in _notes(suite, reasons):
             console.print(note, style="yellow", soft_wrap=True)
-    return PreparedSweep(replace(suite, survey=survey_to_continue(folder, suite)), folder, origin)
+    suite = replace(suite, survey=survey_to_continue(folder, suite))
+    return PreparedSweep(suite, folder, origin, (*given, suite.base, suite.axes, suite.cases))
 
 
-def load_to_run(path_or_name: str, overrides: Overrides) -> tuple[Suite, list[str]]:
+def load_to_run(
+    path_or_name: str, overrides: Overrides, on_document: Callable[[object], None] = lambda _: None
+) -> tuple[Suite, list[str]]:
     """Return what `load_possible` does. The suite of a result folder keeps its former defaults."""
     has_new_load = bool(overrides.get("peak") or overrides.get("arrival_rate_rps"))
-    return load_possible(path_or_name, overrides, partial(restate, has_new_load=has_new_load))
+
+    def restated(path: Path, text: str, document: dict[str, Any]) -> dict[str, Any]:
+        on_document(document)
+        return restate(path, text, document, has_new_load=has_new_load)
+
+    return load_possible(path_or_name, overrides, restated)
 
 
 def _with_rate_of(origin: Path, suite: Suite) -> Suite:

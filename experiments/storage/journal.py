@@ -63,18 +63,18 @@ class Journal:
         self._folder = folder
         self._path = folder / JOURNAL_FILE
         self._opened = ExitStack()
-        self._descriptor = -1
+        self._folder_descriptor = self._descriptor = -1
         self._size = 0
         self._table_checksum = 0
 
     def __enter__(self) -> Self:
         with ExitStack() as opening, errors_name(self._folder):
             # Earlier releases lock only the folder. A folder lock works on one machine only.
-            self._open_and_lock(opening, self._folder, os.O_RDONLY)
+            self._folder_descriptor = self._open_and_lock(opening, self._folder, os.O_RDONLY)
             # On NFS, other machines see the lock of a file that is open for writing.
             flags = os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW
             self._descriptor = self._open_and_lock(opening, self._path, flags)
-            if not self._is_still_in_folder():  # Another writer has removed it since.
+            if not self._is_still_in_folder():  # Another command has removed or renamed one since.
                 raise BlockingIOError(errno.EAGAIN, os.strerror(errno.EAGAIN))
             give_to_sudo_user(self._path)
             self._opened = opening.pop_all()
@@ -86,9 +86,10 @@ class Journal:
         return os.fstat(self._descriptor).st_size == 0
 
     def _is_still_in_folder(self) -> bool:
-        """Return whether the locked file is still the one in the folder."""
+        """Return whether the locked file is in the locked folder, under whatever name that has."""
         with suppress(FileNotFoundError):
-            return os.path.samestat(os.fstat(self._descriptor), self._path.stat())
+            in_folder = os.stat(JOURNAL_FILE, dir_fd=self._folder_descriptor)
+            return os.path.samestat(os.fstat(self._descriptor), in_folder)
         return False
 
     @staticmethod
@@ -101,7 +102,7 @@ class Journal:
     def __exit__(self, *_: object) -> None:
         with self._opened:
             if self.is_empty and self._is_still_in_folder():
-                self._path.unlink()
+                os.unlink(JOURNAL_FILE, dir_fd=self._folder_descriptor)
 
     def follow(self, table: bytes) -> None:
         """Remove all rows. Rows that are appended later extend the table file with this content."""

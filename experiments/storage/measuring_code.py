@@ -1,4 +1,4 @@
-"""Identifies the code that measures runs: the Python files of `actors` and of the metrics."""
+"""Identifies the *measuring code*: the modules that choose a run's settings, or measure it."""
 
 import time
 from functools import cache
@@ -9,14 +9,21 @@ from experiments.storage.environment import ROOT
 from experiments.storage.source_files import new_modules, tracked_files
 from experiments.storage.table_files import digest
 
-_FOLDERS = ("actors", "experiments/metrics")
+_FOLDERS = (
+    "actors",
+    *(f"experiments/{name}" for name in ("metrics", "model", "runner", "schema", "suite")),
+    "experiments/analysis/warnings",  # Their fixes correct the settings.
+)
+_UNUSED_FOLDERS = ("actors/checker", "experiments/runner/progress")
+"""No result of a sweep depends on these."""
+
 
 _IMPORTED_AT_S = time.time()
 
 
 def digest_on_disk() -> str:
-    """Return the digest of the measuring code that a new process would load."""
-    return digest(b"".join(path.read_bytes() for path in _files(ROOT)))
+    """Return the digest of the measuring code that a new process would load, with any line ends."""
+    return digest("".join(path.read_text("utf-8", "replace") for path in _files(ROOT)).encode())
 
 
 def require_unedited() -> None:
@@ -33,7 +40,11 @@ def _files(root: Path) -> list[Path]:
 
 def _modules(root: Path) -> set[Path]:
     paths = (path for name in _FOLDERS for path in (root / name).rglob("*.py"))
-    return {path for path in paths if not path.name.startswith(".")}  # Such as an editor's lock.
+    unused = tuple(f"{root / name}/" for name in _UNUSED_FOLDERS)
+    # A hidden file may be an editor's lock.
+    return {
+        path for path in paths if not (path.name.startswith(".") or str(path).startswith(unused))
+    }
 
 
 @cache

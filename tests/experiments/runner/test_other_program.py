@@ -1,8 +1,11 @@
 """Only the code that began a folder adds runs to it."""
 
+import os
 import shutil
+import sys
 from contextlib import ExitStack
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from typer.testing import CliRunner
@@ -13,10 +16,12 @@ from experiments.cli import tune
 from experiments.cli.app import app
 from experiments.errors import InputError
 from experiments.metrics.run_result import RunResult
+from experiments.runner.preparation import prepare_sweep
 from experiments.storage import store
 from experiments.storage.notes import read_notes, update_notes
 from experiments.storage.record import Code
 from experiments.suite import load_suite
+from experiments.terminal import Terminal
 from tests import released
 from tests.support.fake_real_hosts import FakeRealHosts, fetch, served
 from tests.support.records import lose_record, mark_unfinished, pretend_edit, pretend_release
@@ -109,6 +114,67 @@ def test_a_folder_that_cannot_move_is_refused(hosts, monkeypatch, tmp_path, obst
             hosts.run(**settings)
     assert "\n" not in str(refusal.value)
     assert files_in(folder) == before
+
+
+@pytest.mark.parametrize("held", ["trace", "regions", "suite", "link", "module", "sweep"])
+def test_a_folder_with_an_input_or_another_sweep_stays_and_the_file_is_named(
+    hosts, monkeypatch, tmp_path, held: str
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    pretend_release(hosts.folder)
+    name, suite, settings = "r/input.csv", "real_hosts", GRID | {"repeats": 2}
+    if held in ("trace", "link"):
+        Path(name).write_text("op,key,size\nput,a,10\nget,a,0\n")
+        if held == "link":
+            Path(name := "link.csv").symlink_to("r/input.csv")
+        settings |= {"service": "kv", "request_bytes": 100, "kv_trace": name}
+    elif held == "regions":  # Its values replace its path when the suite is read.
+        Path(name).write_text("from,a,b,c\na,0,9,9\nb,9,0,9\nc,9,9,0\n")
+        Path(suite := "real_hosts.toml").write_text(f'[base]\nregions = "{name}"')
+    elif held == "suite":
+        Path(name := (suite := "r/real_hosts.toml")).write_text("[base]\nreplicas = 3")
+    elif held == "module":
+        Path(name := "r/mine.py").touch()
+        monkeypatch.setitem(sys.modules, "mine", SimpleNamespace(__file__=name))
+    else:
+        shutil.copytree(HERE / "results-format-2", "r/old/inner")
+        name = "r/old/inner/runs.parquet"
+    before = files_in(hosts.folder)
+    with pytest.raises(InputError, match=name):
+        hosts.run(suite, **settings)
+    assert files_in(hosts.folder) == before
+
+
+@pytest.mark.parametrize("first_has", ["moved it", "begun", "finished"])
+def test_the_second_of_two_commands_does_not_move_the_new_folder(hosts, first_has: str) -> None:
+    pretend_release(hosts.folder)
+    first, second = (
+        prepare_sweep("real_hosts", hosts.folder, None, GRID | {"seed": n}) for n in (2, 3)
+    )
+    judged_by_second = second.other_program()
+    with ExitStack() as first_command:
+        if first_has == "finished":
+            hosts.run(**GRID, seed=2)
+        else:
+            first.other_program().resolve(Terminal())
+        if first_has == "begun":
+            first_command.enter_context(store.ResultsWriter(hosts.folder, first.suite))
+        before = names_beside(hosts.folder)
+        with pytest.raises(store.FolderInUse):
+            second.claim_folder(Terminal(), judged_by_second)
+    assert names_beside(hosts.folder) == before
+
+
+def test_a_folder_is_renamed_while_it_is_locked(hosts, monkeypatch) -> None:
+    def rename(folder: Path, target: Path) -> None:
+        with pytest.raises(store.FolderInUse), ExitStack() as locks:
+            store.lock(folder, locks)
+        os.rename(folder, target)
+
+    pretend_release(hosts.folder)
+    monkeypatch.setattr(Path, "rename", rename)
+    assert hosts.run(**GRID, seed=2)
+    assert names_beside(hosts.folder) == ["r", "r-0.9.0"]
 
 
 def test_a_dry_run_names_the_new_path_and_moves_nothing(hosts) -> None:

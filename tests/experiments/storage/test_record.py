@@ -111,7 +111,9 @@ def test_the_runs_that_release_2_replaced_stay_replaced(name, edit, tmp_path, ca
     [
         ("actors/protocols/spaxos.py", True),
         ("experiments/metrics/health.py", True),
+        ("experiments/runner/planning/sizing.py", True),
         ("experiments/text/tags.py", False),
+        ("actors/checker/scenarios.py", False),
         ("actors/protocols/.#spaxos.py", False),
     ],
 )
@@ -123,6 +125,16 @@ def test_only_the_measuring_code_makes_another_program(tmp_path, monkeypatch, pa
     assert (Code.installed() != before) == matters
     with pytest.raises(InputError) if matters else nullcontext():
         measuring_code.require_unedited()
+
+
+def test_line_ends_make_no_other_program(tmp_path, monkeypatch) -> None:
+    monkeypatch.setattr(measuring_code, "ROOT", tmp_path)
+    (tmp_path / "actors").mkdir()
+    codes = set()
+    for text in (b"a = 1\nb = 2\n", b"a = 1\r\nb = 2\r\n"):
+        (tmp_path / "actors" / "node.py").write_bytes(text)
+        codes.add(Code.installed())
+    assert len(codes) == 1
 
 
 def test_a_folder_is_unfinished_as_soon_as_it_has_another_suite(tmp_path: Path) -> None:
