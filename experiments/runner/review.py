@@ -55,7 +55,7 @@ def reason_to_repeat(run: RunSpec, stored: StoredRuns) -> Retry | None:
     is_misplaced = row is not None and row["run_id"] in history.misplaced_ids
     verdict = _verdict(run, row, stored, is_misplaced=is_misplaced)
     if isinstance(verdict, Failed):
-        return Retry(f"it has failed: {verdict.reason}")
+        return Retry(f"it failed: {verdict.reason}")
     return verdict if isinstance(verdict, Retry) else None
 
 

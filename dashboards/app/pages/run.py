@@ -132,6 +132,9 @@ def _page(results: ResultIndex, folder: str, run_id: str) -> Iterator[Any]:
     except ResultsError as error:
         yield error_alert("The time series cannot be read", str(error))
     yield from _bottleneck_or_failure(one_run, tables_over_time)
+    if run["retry_reason"]:
+        text = f"Attempt {run['attempt']}. Why it was repeated: {run['retry_reason']}."
+        yield dmc.Text(text, size="sm", c="dimmed")
     warnings = sweep.all_warnings
     yield from _tiles_and_warnings(as_run(run), warnings[warnings["run_id"] == run_id])
     if tables_over_time:

@@ -7,17 +7,20 @@ from typing import Any
 import pandas as pd
 import pytest
 
+import paxoscope
 from dashboards.app.pages import results
 from dashboards.app.pages.run import layout, run_link
 from dashboards.app.pages.runs import page as runs_page
 from dashboards.app.pages.runs.table import table_rows
 from dashboards.app.result_index import ResultIndex
+from experiments.runner.events import Incident
 from experiments.storage import store
 from experiments.suite import Suite
 from experiments.suite.run_config import DECLARED, RunConfig
 from tests.support.page_content import drawn_by_code, graphs, links, texts, traces
 from tests.support.results.folders import write_results
 from tests.support.results.result_set import failed, results_with_faults, runs_of
+from tests.support.scripted_ray import ScriptedRay
 
 
 def page(root: Path, folder: str, run_id: str) -> Any:
@@ -72,6 +75,12 @@ def test_a_run_has_its_figures_and_the_code_that_draws_them(
 
 
 @pytest.mark.long
+def test_a_repeated_run_says_why(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    ScriptedRay(monkeypatch, "lost node")
+    results = paxoscope.run(clients=4, repeats=1, out=tmp_path / "one")
+    assert Incident.LOST_NODE in texts(page(tmp_path, "one", *results.runs["run_id"]))
+
+
 def test_asked_settings_come_first_with_their_meaning_and_chosen_ones_next(tmp_path: Path) -> None:
     runs = runs_of(clients=(16,)).assign(window=7, dissemination_window=9)
     runs = runs.assign(planned="dissemination_window")
