@@ -20,10 +20,15 @@ from experiments.schema.rows import Run, runs_in
 from experiments.schema.tables import HISTORY_FILE, LOG_FILE
 from experiments.schema.validity import OK
 from experiments.storage import store
-from experiments.storage.foreign_runs import add_foreign_run, adopt_record, is_wanted
+from experiments.storage.foreign_runs import (
+    add_foreign_run,
+    adopt_record,
+    adopt_replacements,
+    is_wanted,
+)
 from experiments.storage.former_defaults import suite_to_rerun
 from experiments.storage.journal import JOURNAL_FILE
-from experiments.storage.record import RECORD_FILE, Record
+from experiments.storage.record import RECORD_FILE, SPARE_FILE, Record
 from experiments.storage.table_files import digests_of
 from experiments.suite import Suite
 
@@ -88,6 +93,7 @@ def download_runs(
         ]
         new_runs = runs_in(remote_runs.loc[[key not in seen for key in keys]])
         missing = [row for row in new_runs if is_wanted(row, results)]
+        adopt_replacements(record, results)
         if missing and not is_newer:
             adopt_record(replace(record, unfinished=record.unfinished or "run"), results)
         sizes_bytes = []
@@ -109,8 +115,8 @@ def _read_listing(
     """Return a job's suite, its record, its rows and their size in bytes; None without rows."""
     # A job moves rows from the journal to the table, and finishes its record last. Reading in this
     # order misses no row of a finished record.
-    files = {RECORD_FILE: remote.read(RECORD_FILE)}
-    if files[RECORD_FILE] is None:
+    files = {name: remote.read(name) for name in (RECORD_FILE, SPARE_FILE)}
+    if not any(files.values()):
         files = store.files_without_record(remote.read, remote.list_files())
     files |= {name: remote.read(name) for name in (JOURNAL_FILE, store.RUNS_FILE)}
     if (table := files[store.RUNS_FILE]) is None:

@@ -1,4 +1,4 @@
-"""Gives each attempt at a run its verdict. Every reason to repeat a run is in `RULES`.
+"""Gives each attempt at a run its verdict. `RULES` has every flaw that gets a run repeated.
 
 A backend only reports what happened. The first rule that finds something decides, and the verdict
 is stored on the attempt's row. A rule reads conditions and warnings, and never whether a number is
@@ -6,7 +6,8 @@ welcome. `storage.counting` then says which attempts count.
 
 A plan also judges the stored attempts, because a cluster may have grown or a table been damaged
 since. It hands out each run that is not `Accepted` or `Unsafe`, but no failed or disturbed one
-twice in a command. The new row's `retry_reason` says why.
+twice in a command. A flawless run is repeated only if a later suite needs other settings or another
+length for its question. In each case, the new row's `retry_reason` says why.
 """
 
 from collections import Counter

@@ -58,7 +58,7 @@ class FinishedSuite(NamedTuple):
     rows: Mapping[str, Run]
     """The row of each run of the suite, by the run_id that the suite gives the run."""
     is_complete: bool
-    """False if runs are missing because the user's files changed during the sweep."""
+    """False if the user's files changed during the sweep, or a damaged run stayed damaged."""
 
     @classmethod
     def stored_in(cls, folder: Path, suite: Suite) -> Self:
@@ -200,7 +200,9 @@ class Command:
             rows = rows_of(all_runs, results.history)
             # If the user's files have changed meanwhile, no stored run matches.
             lacks_trials = suite.searches_peaks and searches_of(suite, results.history).ready()
-            is_complete = not (lacks_trials or _lacks_runs(plan.suite, all_runs, rows))
+            is_damaged = any(map(results.damaged_table, filter(is_valid_run, rows.values())))
+            lacks_runs = lacks_trials or _lacks_runs(plan.suite, all_runs, rows)
+            is_complete = not (lacks_runs or is_damaged)
             if is_complete:
                 self.finish(results)
             return FinishedSuite(plan.suite, folder, _accepted(rows, results), rows, is_complete)

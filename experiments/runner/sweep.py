@@ -26,7 +26,7 @@ from experiments.runner.progress.time_estimate import live_work_s
 from experiments.runner.review import reason_to_repeat
 from experiments.runner.run_rows import row_of, with_verdict
 from experiments.schema.rows import Run
-from experiments.schema.validity import is_valid_run
+from experiments.schema.validity import OK, is_valid_run
 from experiments.signals import signals_deferred
 from experiments.storage import environment
 from experiments.storage.counting import kept_attempt
@@ -91,7 +91,7 @@ class _Driver:
         self._observers = observers
         self._budget = budget
         self._provenance = environment.describe()
-        self._causes: dict[str, Retry] = {}
+        self._reasons: dict[str, str] = {}
         """Why each run under way is repeated, by run_id. A first attempt has no entry."""
 
     def measure(self, backend: Backend, runs: Iterable[RunSpec]) -> None:
@@ -103,6 +103,10 @@ class _Driver:
                 judged = list(chain(*self._attempts(backend, retries)))
             for (run, row, *_), _ in judged:
                 kept = kept_attempt(history.attempts_like(row))
+                if row["outcome"] != OK and self._results.damaged_table(
+                    kept
+                ):  # Its repair has failed.
+                    kept = row
                 self._plan.tell(run, kept)
                 for observer in self._observers:
                     observer.finished(run, kept)
@@ -117,7 +121,7 @@ class _Driver:
                 case Started():
                     if run.config.pairing == "duet" and run.config.backend != "simulation":
                         awaited.add(run.run_id)
-                    is_announced = run.run_id in self._causes
+                    is_announced = run.run_id in self._reasons
                     if not is_announced and (cause := reason_to_repeat(run, self._results)):
                         self._announce(run, cause)
                     for observer in self._observers:
@@ -150,7 +154,7 @@ class _Driver:
         return [run._replace(config=fit(run.config, retry.changes)) for (run, *_), retry in granted]
 
     def _announce(self, run: RunSpec, retry: Retry) -> None:
-        self._causes[run.run_id] = retry
+        self._reasons[run.run_id] = retry.reason
         for observer in self._observers:
             observer.retried(run, str(retry))
 
@@ -159,19 +163,17 @@ class _Driver:
         """Judge and store the attempt at a run, or at the runs of a duet."""
         measured = [self._with_row(each) for each in ended]
         rows = [row for _, row in measured]
-        # The runs of a duet are kept or replaced together.
-        badness = max(row["disturbance"] for row in rows)
-        can_compete = all(map(is_valid_run, rows))
-        judged, files = [], []
+        # The runs of a duet are kept or replaced together, so half of one competes with nothing.
+        is_whole = all(map(is_valid_run, rows))
+        badness = max(row["disturbance"] for row in rows) if is_whole else 0.0
+        results, judged, files = self._results, [], []
         for (run, result, incident), row in measured:
             attempt = Attempt(run, row | {"badness": badness}, incident, self._plan.correction)
             verdict = judge(attempt, self._budget)
-            cause = self._causes.pop(run.run_id, Retry(""))
-            stored = self._results.history.numbered(
-                with_verdict(attempt.row, verdict, cause.reason),
-                competes=cause.competes and can_compete,
-            )
-            self._results.save_evidence(stored["run_id"], result.evidence)
+            stored = with_verdict(attempt.row, verdict, self._reasons.pop(run.run_id, ""))
+            stored = results.numbered(stored) if is_whole else results.history.numbered(stored)
+            results.history.note_tried(stored)
+            results.save_evidence(stored["run_id"], result.evidence)
             files.append((stored, encode_tables(stored["run_id"], result.tables)))
             judged.append(_Judged(attempt._replace(row=stored), verdict))
         self._results.save_files(files)

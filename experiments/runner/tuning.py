@@ -40,6 +40,7 @@ from experiments.runner.suite_plan import SuitePlan, resolved
 from experiments.schema.measures import THROUGHPUT
 from experiments.schema.rows import Point
 from experiments.schema.validity import is_valid_run
+from experiments.storage.counting import kept_attempts
 from experiments.storage.history import History
 from experiments.storage.store import ResultsWriter
 from experiments.suite import RunSpec, Suite, repeats
@@ -145,10 +146,15 @@ class TuningPlan(StagedPlan):
     def _passes(self) -> Iterator[Plan]:
         """Yield all rounds, and again if a growing cluster has left the early trials misplaced."""
         history = self._results.history
-        seen = set(history.misplaced_ids)
+
+        def misplaced() -> set[str]:
+            kept = kept_attempts(history.rows.values())
+            return {row["run_id"] for row in filter(history.is_misplaced, kept)}
+
+        seen = misplaced()
         yield from self._rounds()
-        while not history.misplaced_ids <= seen:
-            seen |= history.misplaced_ids
+        while not misplaced() <= seen:
+            seen |= misplaced()
             self._unchosen = [search.trials_max for search in self._searches]
             yield from self._rounds()
 

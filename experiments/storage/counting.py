@@ -1,16 +1,27 @@
 """Says which rows of a table of runs count. This is the only rule for that.
 
-An *attempt* is one execution of a run, and has one row, which is never changed. `runner.judge`
-says why a run gets another attempt. Which of them counts follows from the rows alone, in any order,
-and never from a throughput or a latency, except among the trials of a search:
+Each *attempt* at a run has one row, which is never changed. `runner.judge` says why a run gets
+another attempt. Which of them counts follows from the rows alone, in any order. It does not depend
+on their `verdict`: a run to be retried counts until a better one exists, and an accepted one may be
+replaced. Two columns order the attempts at a question:
+
+- `round`. An attempt begins a later round, and so replaces the earlier ones. Only the retry of a
+  disturbed attempt joins that attempt's round, to compete with it (`ResultsWriter.numbered`).
+- `badness` decides within a round. It is the disturbance, and never a throughput or a latency.
+
+The rules are:
 
 1. An unsafe attempt always counts.
-2. Each run *keeps* one attempt: a finished one before a failed one, then one of the latest `round`,
+2. Each run *keeps* one attempt: a finished one before a failed one, then one of the latest round,
    then the least bad, and then the earliest. Only kept attempts count.
 3. If a question was measured with several settings, only the latest that gave a valid run count.
    A failure counts while its settings are the latest, so it is reported but replaces no answer.
+   A suite that returns to earlier settings copies one of their rows into a new round.
 4. A search counts with its best trial, until its peak has a run. Failed trials always count.
-5. A simulation counts once, even if several questions have led to the same settings and seed.
+5. A valid run of fixed length replaces its twin that could end early. A simulation counts once,
+   even if several questions have led to the same settings and seed.
+
+Readers then mark the runs that count but cannot be compared: see `placements` and `other_hardware`.
 """
 
 from collections import defaultdict
@@ -28,7 +39,9 @@ COLUMNS = (
 )  # fmt: skip
 """All columns that the rules read."""
 
-run_key: Callable[[Run], Hashable] = itemgetter("question_id", "settings_id", "repeat")
+run_key: Callable[[Run], Hashable] = itemgetter(
+    "question_id", "settings_id", "repeat", "run_length"
+)
 """Returns what the attempts at one run share."""
 
 
@@ -79,13 +92,20 @@ def _of_search(trials: list[Run], *, has_peak: bool) -> Iterator[Run]:
         yield max(valid, key=itemgetter("throughput_rps", "round", "run_id"))
 
 
-def _without_twins(rows: Iterable[Run]) -> Iterator[Run]:
+def _without_twins(rows: list[Run]) -> Iterator[Run]:
     def twin_key(row: Run) -> Hashable:
         is_determined = row["backend"] == "simulation" and is_valid_run(row)
         return (row["settings_id"], row["seed"]) if is_determined else row["run_id"]
 
+    in_any_length = itemgetter("question_id", "settings_id", "repeat")
+    full = {in_any_length(row) for row in rows if _is_full(row) and is_valid_run(row)}
+    rows = [row for row in rows if _is_full(row) or in_any_length(row) not in full]
     for twins in _grouped(rows, twin_key).values():
-        yield min(twins, key=lambda row: (row["run_length"] != "fixed", row["run_id"]))
+        yield min(twins, key=lambda row: (not _is_full(row), row["run_id"]))
+
+
+def _is_full(row: Run) -> bool:
+    return row["run_length"] == "fixed"
 
 
 def _grouped[Key: Hashable](rows: Iterable[Run], key: Callable[[Run], Key]) -> dict[Key, list[Run]]:

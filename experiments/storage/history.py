@@ -3,20 +3,18 @@
 import re
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator
-from itertools import chain, count
+from itertools import chain, count, filterfalse
 from operator import itemgetter
 from typing import Any
-
-import pandas as pd
 
 from experiments.schema.peak_roles import TRIAL
 from experiments.schema.questions import Question, settings_id
 from experiments.schema.rows import Run
 from experiments.schema.validity import OK
 from experiments.storage.counting import kept_attempt, kept_attempts, run_key
-from experiments.storage.placements import MISPLACED, misplaced_ids, placed_runs
+from experiments.storage.placements import BestPlacements
 from experiments.suite import RunSpec
-from experiments.suite.run_config import RunConfig, config_of
+from experiments.suite.run_config import config_of
 
 _SUFFIX = re.compile(r"-attempt\d+$")
 
@@ -26,18 +24,14 @@ def planned_id(run_id: str) -> str:
     return _SUFFIX.sub("", run_id)
 
 
-def key_of(run: RunSpec) -> Hashable:
-    """Return the `run_key` that the attempts at a run have."""
-    return Question.of_run(run).id, settings_id(run.config), run.repeat
-
-
-def is_long_enough(row: Run, config: RunConfig) -> bool:
-    """Return whether a row has the `run_length` of some settings. A fixed one stands for any."""
-    return row["run_length"] in ("fixed", config.run_length)
+def key_of(run: RunSpec, run_length: str = "") -> Hashable:
+    """Return the `run_key` of the attempts at a run, or at its twin with another `run_length`."""
+    ids = Question.of_run(run).id, settings_id(run.config)
+    return *ids, run.repeat, run_length or run.config.run_length
 
 
 class History:
-    """The rows of a folder. It only grows, and the rows that `add` gets are *new*."""
+    """The rows of a folder, and which runs the current command has tried. It only grows."""
 
     def __init__(self, rows: Iterable[Run] = (), reference_rate_rps: float = 0.0) -> None:
         self.reference_rate_rps = reference_rate_rps
@@ -49,24 +43,34 @@ class History:
         self._by_run: defaultdict[Hashable, list[Run]] = defaultdict(list)
         self._by_point: defaultdict[str, dict[str, list[Run]]] = defaultdict(dict)
         """The rows of each question, by the id of its point and then its own."""
-        self._placed: pd.DataFrame | None = None
-        self._misplaced: set[str] | None = None
-        self._spans_nodes = False
-        self._new_ids: set[str] = set()
+        self._best = BestPlacements()
+        self._tried: dict[Hashable, bool] = {}
+        """The runs that this command has tried, and whether it has done so for a misplacement."""
         for row in rows:
             self.add(row)
-        self._new_ids.clear()
 
     def add(self, row: Run) -> None:
         """Add an attempt. One whose run_id is known only has its tables restored."""
         if row["run_id"] in self.rows:
             return
         self.rows[row["run_id"]] = row
-        self._new_ids.add(row["run_id"])
         self._by_run[run_key(row)].append(row)
         self._by_point[_point_id(row)].setdefault(row["question_id"], []).append(row)
-        self._spans_nodes |= row["nodes"] > 1
-        self._placed = self._misplaced = None
+        self._best.add(row)
+
+    def note_tried(self, row: Run) -> None:
+        """Record that this command has executed the run of a row. Call it before `add`."""
+        earlier = self.attempts_like(row)
+        was_misplaced = bool(earlier) and self.is_misplaced(kept_attempt(earlier))
+        self._tried[run_key(row)] = was_misplaced or self._tried.get(run_key(row), False)
+
+    def was_tried(self, row: Run) -> bool:
+        """Return whether this command has executed the run of a row."""
+        return run_key(row) in self._tried
+
+    def is_misplaced(self, row: Run) -> bool:
+        """Return whether a misplaced attempt awaits its repetition. A command makes only one."""
+        return self._best.is_misplaced(row) and not self._tried.get(run_key(row))
 
     def at(self, question: Question) -> list[Run]:
         """Return all attempts at a question, of any settings and repeats."""
@@ -81,58 +85,29 @@ class History:
         rows = chain(*self._by_point.get(question.point_id, {}).values())
         return (row for row in rows if row["peak_role"] == question.role)
 
-    def attempts(self, run: RunSpec) -> list[Run]:
-        """Return the attempts at a run, whatever their dilation and their `run_length`."""
-        return self._by_run.get(key_of(run), []) if self.rows else []
-
     def attempts_like(self, row: Run) -> list[Run]:
         """Return the stored attempts at the run of a row."""
         return self._by_run.get(run_key(row), [])
 
     def kept(self, run: RunSpec) -> Run | None:
-        """Return a run's kept attempt, if it `is_long_enough`."""
-        if not (attempts := self.attempts(run)):
+        """Return a run's kept attempt. A finished one of fixed length stands for any length."""
+        if not self.rows:
             return None
-        row = kept_attempt(attempts)
-        return row if is_long_enough(row, run.config) else None
+        full, own = (
+            kept_attempt(attempts) if (attempts := self._by_run.get(key_of(run, length))) else None
+            for length in ("fixed", run.config.run_length)
+        )
+        return full if full and full["outcome"] == OK else own
 
     def answer(self, run: RunSpec) -> Run | None:
         """Return the `kept` attempt, unless it is misplaced. A plan builds only on answers."""
         row = self.kept(run)
-        return None if row is None or row["run_id"] in self.misplaced_ids else row
+        return None if row is None or self.is_misplaced(row) else row
 
     def answers_among(self, rows: Iterable[Run]) -> list[Run]:
         """Return the answers among all attempts at some runs, the earliest round first."""
-        kept = (row for row in kept_attempts(rows) if row["run_id"] not in self.misplaced_ids)
-        return sorted(kept, key=itemgetter("round", "repeat"))
-
-    def new_attempts(self, row: Run) -> list[Run]:
-        """Return the attempts at the run of a row that were added since the folder was opened."""
-        return [each for each in self.attempts_like(row) if each["run_id"] in self._new_ids]
-
-    @property
-    def placed(self) -> pd.DataFrame:
-        """The `placed_runs` among the kept attempts."""
-        if self._placed is None:
-            rows = kept_attempts(self.rows.values()) if self._spans_nodes else []
-            self._placed = placed_runs(pd.DataFrame(rows)) if rows else pd.DataFrame()
-        return self._placed
-
-    @property
-    def misplaced_ids(self) -> set[str]:
-        """The ids of the misplaced attempts that await a repetition. A command makes only one."""
-        if not self._spans_nodes:
-            return set()
-        if self._misplaced is None:
-            self._misplaced = {
-                run_id
-                for run_id in misplaced_ids(self.placed)
-                if all(
-                    each["retry_reason"] != MISPLACED
-                    for each in self.new_attempts(self.rows[run_id])
-                )
-            }
-        return self._misplaced
+        answers = filterfalse(self.is_misplaced, kept_attempts(rows))
+        return sorted(answers, key=itemgetter("round", "repeat"))
 
     def with_windows(self, run: RunSpec) -> RunSpec:
         """Return a run with the windows that pilots have chosen for its question, if they have.
@@ -144,21 +119,18 @@ class History:
                 return run.with_windows_of(config_of(row))
         return run
 
-    def numbered(self, row: Run, *, competes: bool = False) -> Run:
+    def numbered(self, row: Run, rival: Run | None = None) -> Run:
         """Return a row that is to be added, with its `attempt`, its `round` and an unused run_id.
 
-        It begins a round, and so replaces the earlier attempts at its run. If it `competes` with
-        them, it joins the round of the kept one.
+        It begins a round, and so replaces the earlier attempts at its run. If it competes with a
+        `rival`, it joins that one's round.
         """
         at_question = self.at_question_of(row)
         attempt = 1 + sum(each["repeat"] == row["repeat"] for each in at_question)
         first_id = planned_id(row["run_id"])
         ids = chain([first_id], (f"{first_id}-attempt{each}" for each in count(max(attempt, 2))))
         run_id = next(each for each in ids if each not in self.rows)
-        if competes and (rivals := self.attempts_like(row)):
-            number = kept_attempt(rivals)["round"]
-        else:
-            number = self._next_round(row, at_question)
+        number = rival["round"] if rival else self._next_round(row, at_question)
         return row | {"run_id": run_id, "attempt": attempt, "round": number}
 
     def _next_round(self, row: Run, at_question: list[Run]) -> int:

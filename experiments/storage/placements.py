@@ -5,12 +5,16 @@ A run is *misplaced* if its hosts shared nodes, with each other or with clients,
 a comparable run did not.
 """
 
+from collections.abc import Hashable, Iterable, Iterator
+from operator import itemgetter
+
 import pandas as pd
 
 from experiments.schema.points import POINT, varying
 from experiments.schema.real_hosts import on_real_hosts
-from experiments.schema.rows import Run
-from experiments.schema.validity import is_valid
+from experiments.schema.rows import Run, runs_in
+from experiments.schema.validity import is_valid, is_valid_run
+from experiments.suite.run_config import config_of
 
 MISPLACED = "its hosts shared Ray nodes, while the hosts of another repeat did not"
 """The outcome that readers see for a misplaced repeat. Its stored row is unchanged."""
@@ -37,25 +41,30 @@ def point_numbers(runs: pd.DataFrame) -> pd.Series[int]:
     return runs.groupby(varying(runs, POINT), dropna=False).ngroup()
 
 
+class BestPlacements:
+    """The best placement that any of some attempts had, for each demand on the cluster."""
+
+    def __init__(self, rows: Iterable[Run] = ()) -> None:
+        self._apart: set[Hashable] = set()
+        self._spans_nodes = False
+        for row in rows:
+            self.add(row)
+
+    def add(self, row: Run) -> None:
+        """Add an attempt."""
+        self._spans_nodes |= row["nodes"] > 1
+        self._apart.update(demand for demand, is_apart in _demands(row) if is_apart == 1)
+
+    def is_misplaced(self, row: Run) -> bool:
+        """Return whether an attempt shared nodes where another one did not."""
+        demands = _demands(row) if self._spans_nodes else ()
+        return any(is_apart == 0 and demand in self._apart for demand, is_apart in demands)
+
+
 def misplaced_ids(placed: pd.DataFrame) -> set[str]:
     """Return the ids of the misplaced runs among the `placed_runs` of one sweep."""
-    if placed.empty:
-        return set()
-    run_ids: set[str] = set()
-    for is_apart, settings in (
-        (are_hosts_apart(placed), HOST_SETTINGS),
-        (placed["clients_apart"], CLIENT_SETTINGS),  # It is nan for earlier releases.
-    ):
-        best = is_apart.groupby([placed[key] for key in settings]).transform("max")
-        run_ids.update(placed.loc[is_apart < best, "run_id"])
-    return run_ids
-
-
-def is_better_placed(new: Run, old: Run) -> bool:
-    """Return whether a valid attempt on unmodelled hosts had the nodes that another one lacked."""
-    has_more = new["nodes"] > old["nodes"] or new["clients_apart"] > old["clients_apart"]
-    is_apart = new["nodes"] >= new["replicas"]
-    return has_more and is_apart and not placed_runs(pd.DataFrame([new])).empty
+    rows = runs_in(placed)
+    return {row["run_id"] for row in filter(BestPlacements(rows).is_misplaced, rows)}
 
 
 def invalidate_misplaced(runs: pd.DataFrame) -> pd.DataFrame:
@@ -66,3 +75,10 @@ def invalidate_misplaced(runs: pd.DataFrame) -> pd.DataFrame:
     by_point = placed.groupby(point_numbers(placed))
     run_ids = set().union(*(misplaced_ids(repeats) for _, repeats in by_point))
     return runs.assign(outcome=runs["outcome"].mask(runs["run_id"].isin(run_ids), MISPLACED))
+
+
+def _demands(row: Run) -> Iterator[tuple[Hashable, float]]:
+    """Yield what a placed run needed for its hosts and its clients, each with 1 if it got it."""
+    if row["nodes"] > 0 and is_valid_run(row) and config_of(row).has_real_hosts:
+        yield itemgetter(*HOST_SETTINGS)(row), float(row["nodes"] >= row["replicas"])
+        yield itemgetter(*CLIENT_SETTINGS)(row), row["clients_apart"]  # It is nan if unknown.

@@ -52,7 +52,7 @@ from experiments.schema.peak_roles import TRIAL
 from experiments.schema.questions import Question, settings_id
 from experiments.schema.rows import IN_LAST_SUITE, Run, runs_in
 from experiments.schema.tables import REVISION, TABLES
-from experiments.schema.validity import is_valid
+from experiments.schema.validity import is_unsafe_run, is_valid, is_valid_run
 from experiments.storage import counting, journal, presentations
 from experiments.storage.atomic_files import make_folder, replace_file, replace_files
 from experiments.storage.derived_costs import with_derived_costs
@@ -75,7 +75,7 @@ from experiments.storage.importer.revisions import Revision, revision_of
 from experiments.storage.importer.suites import OLD_DIGEST_PREFIX, split_revision
 from experiments.storage.journal import JOURNAL_FILE, Journal, Row
 from experiments.storage.other_hardware import invalidate_other_hardware
-from experiments.storage.placements import invalidate_misplaced
+from experiments.storage.placements import BestPlacements, invalidate_misplaced
 from experiments.storage.record import (
     RECORD_FILE,
     SPARE_FILE,
@@ -461,7 +461,7 @@ def checksums(files: Mapping[str, bytes]) -> str:
 
 
 def read_measurement_files(folder: str | Path) -> dict[Path, bytes]:
-    """Return the intact files of the `TABLES`. Raise ResultsError for a kept attempt's damage."""
+    """Return the intact files of the `TABLES`. Raise ResultsError if a rerun can mend one."""
     folder = result_folder(folder)
     rows = runs_in(all_runs(folder))
     kept_ids = {row["run_id"] for row in counting.kept_attempts(rows)}
@@ -471,7 +471,7 @@ def read_measurement_files(folder: str | Path) -> dict[Path, bytes]:
             try:
                 files[path] = read_file(path, folder, expected_digest)
             except ResultsError:
-                if row["run_id"] in kept_ids:
+                if row["run_id"] in kept_ids and not is_unsafe_run(row):
                     raise
     return files
 
@@ -524,6 +524,7 @@ class StoredRuns:
         self._loaded = pd.DataFrame()
         """The `all_runs` that the folder had when it was opened."""
         self._has_tables = False
+        self._intact_ids: set[str] = set()
         self._stored_record: Record | None = None
         """The record of a folder that has runs."""
 
@@ -572,13 +573,14 @@ class StoredRuns:
         A job on a Ray cluster that continues a sweep has only the rows of earlier runs, and none of
         their tables. These runs count as intact.
         """
-        for path, expected in (
-            _table_paths_and_digests(self.folder, row) if self._has_tables else ()
-        ):
+        if not self._has_tables or row["run_id"] in self._intact_ids:
+            return None
+        for path, expected_digest in _table_paths_and_digests(self.folder, row):
             try:
-                read_file(path, self.folder, expected)
+                read_file(path, self.folder, expected_digest)
             except ResultsError:
                 return path
+        self._intact_ids.add(row["run_id"])
         return None
 
 
@@ -705,6 +707,19 @@ class ResultsWriter(StoredRuns):
                 if kind is None:  # Otherwise, the first error matters. The journal has all rows.
                     raise
 
+    def numbered(self, row: Run) -> Run:
+        """Return `History.numbered`. It competes with an attempt whose only flaw is disturbance."""
+        earlier = self.history.attempts_like(row)
+        kept = counting.kept_attempt(earlier) if earlier else None
+        is_rival = (
+            kept is not None
+            and is_valid_run(kept)
+            and kept["badness"] > 1
+            and not BestPlacements([row]).is_misplaced(kept)
+            and not self.damaged_table(kept)
+        )
+        return self.history.numbered(row, kept if is_rival else None)
+
     def save_run(self, row: Run, tables: Mapping[str, pd.DataFrame]) -> None:
         """Write an attempt's `TABLES` under its run_id, and then its row."""
         self.save_files([(row, encode_tables(row["run_id"], typed_tables(tables)))])
@@ -722,14 +737,20 @@ class ResultsWriter(StoredRuns):
             make_folder(folder)
             replace_file(folder / name, content)
 
-    def save_files(self, attempts: Sequence[tuple[Run, Mapping[str, bytes]]]) -> None:
-        """Write the file of each table of some attempts, and then all their rows or none."""
+    def save_files(
+        self, attempts: Sequence[tuple[Run, Mapping[str, bytes]]], *, are_asked: bool = True
+    ) -> None:
+        """Write the file of each table of some attempts, and then all their rows or none.
+
+        With `are_asked`, they answer questions of the current suite.
+        """
         history, runs = self.history, []
         for run, files in attempts:
             paths = {table_path(self.folder, name, run["run_id"]): files[name] for name in files}
             replace_files(paths, self.folder)
             runs.append(run | {"checksums": checksums(files)})
-        self.decide(asked=self.record.asked | {run["run_id"] for run in runs})
+        if are_asked:
+            self.decide(asked=self.record.asked | {run["run_id"] for run in runs})
         rows = list(map(earlier_attempts.as_stored, runs))
         # The journal may grow to an eighth of the table beyond `SMALL`. So a larger table is
         # rewritten less often, and the mean cost of saving a run stays constant.

@@ -33,7 +33,7 @@ from experiments.schema.peak_roles import AT, BELOW, TRIAL
 from experiments.schema.questions import LOAD_SETTINGS, Question
 from experiments.schema.rows import Run, cell
 from experiments.schema.validity import OK, is_valid_run
-from experiments.storage.history import History, is_long_enough
+from experiments.storage.history import History
 from experiments.suite import RunSpec, Suite, run_of
 from experiments.suite.fitted import asked_values, fit
 from experiments.suite.run_config import RunConfig
@@ -82,12 +82,12 @@ class Search:
         """Return the stored trials. A failure ends a search, until the next command retries it."""
         trial = replace(self._settings.asked, peak_role=TRIAL)
         stored = self._stored(replace(trial, run_length=self._settings.trial_length))
-        trials = [(each.config, each.rows[0]) for each in stored]
+        trials = [(each.config, each.rows[-1]) for each in stored]
         return [
             (config, row)
             for config, row in trials
             if row["outcome"] == OK
-            or (row is trials[-1][1] and (self._history.new_attempts(row) or not retries_failure))
+            or (row is trials[-1][1] and (self._history.was_tried(row) or not retries_failure))
         ]
 
     def _stored(self, asked: RunConfig) -> list[_Stored]:
@@ -95,7 +95,7 @@ class Search:
         attempts = self._history.at(Question.of(asked))
         by_settings: dict[str, list[Run]] = {}
         for row in self._history.answers_among(attempts):
-            if is_long_enough(row, asked):
+            if row["run_length"] in ("fixed", asked.run_length):
                 by_settings[row["settings_id"]] = [*by_settings.pop(row["settings_id"], ()), row]
         # A retry may have raised the dilation, so the first attempt shows what was planned.
         first = {row["settings_id"]: row for row in reversed(attempts)}

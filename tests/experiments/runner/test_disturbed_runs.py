@@ -5,6 +5,7 @@ from collections import Counter
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 import paxoscope
 from experiments.analysis.comparison_table.marks import Basis, Marking
@@ -260,6 +261,15 @@ def test_a_job_adds_its_attempts_to_those_at_home(hosts, tmp_path: Path, on_clus
     assert shares(home) == [kept, *[IDLE_SHARE] * (RUNS - 1)]
     assert len(store.all_runs(home)) == RUNS + 2 + len(hosts.attempts)
     assert len(store.timeline(home)["run_id"].unique()) == RUNS
+
+
+@pytest.mark.provokes_violation
+def test_the_partner_of_an_unsafe_run_is_not_repeated_alone(hosts) -> None:
+    hosts.disturb(0.3, 0.3)
+    hosts.edit = lambda result: result._replace(safety="differ" if len(ids(hosts)) == 1 else "ok")
+    for _ in range(2):
+        hosts.run(replace(DUETS, repeats=1))
+    assert len(store.all_runs(hosts.folder)) == 2
 
 
 def sweep_beside(hosts: BusyHosts, busy_protocols: set[str], suite: Suite = GRID) -> Sweep:

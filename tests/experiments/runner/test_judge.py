@@ -4,12 +4,14 @@ import pandas as pd
 import pytest
 
 import paxoscope
+from experiments.metrics.run_result import RunResult
 from experiments.storage import store
 from tests.support.fake_backend import measured
-from tests.support.fake_real_hosts import retrying
+from tests.support.fake_real_hosts import retrying, served
 from tests.support.manual import runs_that_count
 from tests.support.scripted_ray import ScriptedRay
 
+GIVEN_LOAD = {"load": "", "protocol": "jpaxos", "clients": 400, "soft_quota_cores": 0}
 MODELLED = {"profile": "ethernet-100mbit", "protocol": "jpaxos", "clients": 4, "repeats": 1}
 
 
@@ -94,3 +96,65 @@ def test_a_run_of_fixed_length_stands_for_a_shorter_one_of_the_same_suite(hosts)
     lengths = {"run_length": ["as_needed", "fixed"], "clients": 4, "repeats": 1}
     assert hosts.run(load="", protocol="jpaxos", **lengths).is_complete
     assert [config.run_length for config in hosts.ran] == ["fixed"]
+
+
+def bounded(hosts, behave):
+    """Return `behave` for a sweep that must end soon."""
+
+    def count(config):
+        if len(hosts.ran) > 20:
+            pytest.fail("the sweep does not end")
+        return behave(config)
+
+    return count
+
+
+def fail(_config):
+    return RunResult.failed("lost")
+
+
+@pytest.mark.provokes_violation
+@pytest.mark.parametrize(
+    "load", [{"load": "", "clients": 4}, {"peak": True, "loads_below_peak": 0}]
+)
+@pytest.mark.parametrize("is_unsafe", [False, True], ids=["then failed", "unsafe"])
+@pytest.mark.sampled(every=4)
+def test_a_short_run_does_not_keep_its_full_twin_from_ending(hosts, load, is_unsafe) -> None:
+    hosts.behave = lambda config: served(config)._replace(safety="diverged" if is_unsafe else "ok")
+    hosts.run(protocol="jpaxos", **load, repeats=1, run_length="as_needed")
+    hosts.behave = bounded(hosts, served if is_unsafe else fail)
+    assert hosts.run(protocol="jpaxos", **load, repeats=1, run_length="fixed").is_complete
+    assert len(paxoscope.load(hosts.folder).failures)
+
+
+def test_a_damaged_misplaced_run_whose_repetition_fails_leaves_the_sweep_unfinished(hosts) -> None:
+    def grow(config):
+        if len(hosts.ran) > 2:
+            raise KeyboardInterrupt
+        return served(config)._replace(nodes=2 * len(hosts.ran) - 1)
+
+    hosts.behave = grow
+    with pytest.raises(KeyboardInterrupt):
+        hosts.run(**GIVEN_LOAD, repeats=2)
+    (hosts.folder / "timeline" / f"{store.all_runs(hosts.folder).run_id[0]}.parquet").unlink()
+    hosts.behave = bounded(hosts, fail)
+    assert not hosts.run(**GIVEN_LOAD, repeats=2)
+    assert len(hosts.ran) == 1
+    assert not store.is_finished(hosts.folder)
+
+
+@pytest.mark.parametrize(
+    ("mishaps", "shares", "kept"),
+    [(["", "stall"], [0.2, 0.0, 0.6, 0.7], 0.2), (["", "nodes join"], [0.2, 0.3, 0.4], 0.3)],
+)
+def test_the_least_disturbed_of_the_best_placed_attempts_counts(
+    mishaps, shares, kept, monkeypatch, tmp_path
+) -> None:
+    remaining = iter(shares)
+    ScriptedRay(
+        monkeypatch,
+        *mishaps,
+        behave=lambda config: served(config)._replace(background_cpu_share=next(remaining, 0.9)),
+    )
+    runs = paxoscope.run(**GIVEN_LOAD, repeats=1, out=tmp_path).runs
+    assert runs[["outcome", "background_cpu_share"]].to_numpy().tolist() == [["ok", kept]]

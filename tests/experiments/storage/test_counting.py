@@ -82,3 +82,9 @@ def test_an_unsafe_attempt_always_counts(later: dict) -> None:
 def test_only_in_the_simulator_a_seed_counts_once(backend: str, expected: list[str]) -> None:
     short = attempt("a", backend=backend, seed=2, repeat=1, run_length="as_needed")
     assert counted(short, attempt("b", backend=backend, seed=2, question_id="p-at")) == expected
+
+
+def test_a_full_run_replaces_its_short_twin_unless_it_failed() -> None:
+    short = attempt("short", run_length="as_needed", round=2)
+    assert counted(short, attempt("full")) == ["full"]
+    assert counted(short, attempt("full", round=3, outcome="lost")) == ["short", "full"]

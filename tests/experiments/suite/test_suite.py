@@ -688,7 +688,7 @@ def test_runs_take_as_long_as_needed_with_a_precision_unless_told_otherwise() ->
 def test_finished_fixed_length_runs_count_towards_a_precision() -> None:
     fixed = Suite(name="s", repeats=2)
     exact = replace(fixed, precision=5.0)
-    assert {*map(key_of, expand(fixed))} < {*map(key_of, expand(exact))}
+    assert {*map(key_of, expand(fixed))} < {key_of(run, "fixed") for run in expand(exact)}
     assert not {run.run_id for run in expand(fixed)} & {run.run_id for run in expand(exact)}
 
 
