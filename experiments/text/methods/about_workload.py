@@ -120,7 +120,6 @@ def service(runs: pd.DataFrame) -> Iterator[str]:
     yield from for_each(
         runs, ["service", "kv_trace", starts_empty, "kv_value_sizes"], _service_clause
     )
-    # In older results, the requests that fill the store could reach into the measurement.
     loading_share = runs["loading_share"].fillna(0.0).max().round(2)
     if loading_share:
         yield f"Up to {loading_share:.0%} of a run's measured requests still loaded the store."
