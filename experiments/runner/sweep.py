@@ -15,7 +15,6 @@ from itertools import chain
 from operator import itemgetter
 from typing import NamedTuple, Protocol
 
-from experiments.metrics.run_result import RunResult
 from experiments.metrics.surveyed_links import with_surveyed_links
 from experiments.runner.events import Advanced, Ended, RunEvent, Started
 from experiments.runner.execution import failure
@@ -103,10 +102,8 @@ class _Driver:
                 judged = list(chain(*self._attempts(backend, retries)))
             for (run, row, *_), _ in judged:
                 kept = kept_attempt(history.attempts_like(row))
-                if row["outcome"] != OK and self._results.damaged_table(
-                    kept
-                ):  # Its repair has failed.
-                    kept = row
+                if row["outcome"] != OK and self._results.damaged_table(kept):
+                    kept = row  # Its repair has failed.
                 self._plan.tell(run, kept)
                 for observer in self._observers:
                     observer.finished(run, kept)
@@ -193,7 +190,5 @@ class _Driver:
             return self._discarded(ended, failure(error).outcome)
 
     def _discarded(self, ended: Ended, reason: str) -> tuple[Ended, Run]:
-        result: RunResult = ended.result.discarded(reason)
-        return Ended(ended.run, result), row_of(
-            self._plan.suite, ended.run, result, self._provenance
-        )
+        run, result = ended.run, ended.result.discarded(reason)
+        return Ended(run, result), row_of(self._plan.suite, run, result, self._provenance)

@@ -6,7 +6,7 @@ rule.
 """
 
 import math
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from typing import NamedTuple, get_args
 
 import pandas as pd
@@ -62,16 +62,17 @@ class RuleSummary(NamedTuple):
 
 
 def check_results(
-    runs: pd.DataFrame, context: SweepContext, rules: Mapping[str, Rule] = RULES
+    runs: pd.DataFrame, context: SweepContext, rule_names: Iterable[str] | None = None
 ) -> pd.DataFrame:
     """Return the warnings about runs: a row for each run, rule and percentile, with `COLUMNS`.
 
-    If the runs have a `folder`, so do the warnings.
+    If the runs have a `folder`, so do the warnings. By default, all rules apply.
     """
     tables = facts_by_scope(runs, context)
     folder = ["folder"] if "folder" in runs else []
     rows = []
-    for name, rule in rules.items():
+    for name in rule_names or RULES:
+        rule = RULES[name]
         table = tables[rule.scope]
         is_found = rule.finds(table).astype(bool)
         if not is_found.any():  # Most rules find nothing, and selecting from a wide table is slow.

@@ -117,6 +117,7 @@ def test_a_folder_that_cannot_move_is_refused(hosts, monkeypatch, tmp_path, obst
 
 
 @pytest.mark.parametrize("held", ["trace", "regions", "suite", "link", "module", "sweep"])
+@pytest.mark.system
 def test_a_folder_with_an_input_or_another_sweep_stays_and_the_file_is_named(
     hosts, monkeypatch, tmp_path, held: str
 ) -> None:
@@ -146,6 +147,7 @@ def test_a_folder_with_an_input_or_another_sweep_stays_and_the_file_is_named(
 
 
 @pytest.mark.parametrize("first_has", ["moved it", "begun", "finished"])
+@pytest.mark.system
 def test_the_second_of_two_commands_does_not_move_the_new_folder(hosts, first_has: str) -> None:
     pretend_release(hosts.folder)
     first, second = (
@@ -165,6 +167,7 @@ def test_the_second_of_two_commands_does_not_move_the_new_folder(hosts, first_ha
     assert names_beside(hosts.folder) == before
 
 
+@pytest.mark.system
 def test_a_folder_is_renamed_while_it_is_locked(hosts, monkeypatch) -> None:
     def rename(folder: Path, target: Path) -> None:
         with pytest.raises(store.FolderInUse), ExitStack() as locks:

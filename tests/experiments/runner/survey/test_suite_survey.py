@@ -10,12 +10,14 @@ from experiments.metrics.run_result import RunResult
 from experiments.runner.preparation import prepare_sweep
 from experiments.runner.search.equal_load import EqualLoadPlan
 from experiments.runner.search.peak_search import PeakPlan
+from experiments.runner.survey import suite_survey
 from experiments.storage import store
 from experiments.storage.history import History
-from experiments.suite import parse
+from experiments.suite import Suite, expand, parse
 from tests.support.fake_backend import FakeBackend
 from tests.support.fake_real_hosts import served
 from tests.support.links import address_of, links_of
+from tests.support.scripted_ray import ScriptedRay
 
 QUICK = {"protocol": "jpaxos", "repeats": 1, "arrival_rate_rps": 1000}
 PINNED = {"survey": {"can_pin": True, "client_actors_max": 4}}
@@ -152,3 +154,8 @@ def test_after_two_failures_a_sweep_says_what_it_assumes(
     assert {(c.request_bytes, c.cores_per_host) for c in hosts.ran} == {(65_536, cores_per_host)}
     said = " ".join("".join(capsys.readouterr()).split())
     assert re.search(r"port 19001 is closed.*64 KiB.*--out", said)
+
+
+def test_a_pilot_is_retried_like_any_run(monkeypatch: pytest.MonkeyPatch) -> None:
+    (pilot,) = expand(Suite(name="s", base={"clients": 400}))
+    assert suite_survey._throughput_rps(ScriptedRay(monkeypatch, "lost node", "stall"), pilot) > 0
