@@ -5,16 +5,19 @@ from itertools import chain
 from operator import itemgetter
 
 import pandas as pd
+from msgspec.structs import asdict
 
 from experiments.runner.judge import Attempt, Failed, Retry, judge
 from experiments.schema.peak_roles import TRIAL
 from experiments.schema.questions import Question
-from experiments.schema.rows import Run
+from experiments.schema.rows import Run, cell
 from experiments.storage.counting import kept_attempts, latest_settings_id
 from experiments.storage.history import History, key_of
 from experiments.storage.placements import BestPlacements, placed_runs
 from experiments.storage.store import StoredRuns
 from experiments.suite import RunSpec, Suite, expand
+
+_OTHER_SETTINGS = "the suite now needs other settings"
 
 
 def unfinished(
@@ -92,6 +95,13 @@ def _reason_for_new_settings(run: RunSpec, history: History) -> Retry | None:
         for row in earlier
         if row["settings_id"] == last_id and row["verdict"] == Retry.name and row["badness"] <= 1
     ]
-    if retried:
-        return Retry(min(retried, key=itemgetter("repeat"))["reason"])
-    return None if run.config.peak_role == TRIAL else Retry("the suite now needs other settings")
+    if not retried and run.config.peak_role == TRIAL:
+        return None
+    reason = min(retried, key=itemgetter("repeat"))["reason"] if retried else _OTHER_SETTINGS
+    ignored = {"dilation", "planned", "fitted", *run.config.planned.split()}
+    changes = {
+        key: value
+        for key, value in asdict(run.config).items()
+        if key not in ignored and value != cell(own[-1], key)
+    }
+    return Retry(reason, changes)

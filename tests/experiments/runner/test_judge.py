@@ -63,12 +63,13 @@ def test_a_run_that_missed_its_peak_counts_if_its_retry_fails(monkeypatch, tmp_p
     assert paxoscope.run(**MODELLED, out=tmp_path).runs["verdict"].tolist() == ["retry"]
 
 
-def test_a_correction_is_the_verdict_of_the_run_with_the_warning(hosts) -> None:
+def test_a_correction_is_the_verdict_of_the_run_with_the_warning(hosts, capsys) -> None:
     hosts.behave = retrying(timeout_ms=5000)
     hosts.run(load="", protocol="jpaxos", arrival_rate_rps=500, repeats=1)
     first, second = attempts_in(hosts.folder).to_dict("records")
     assert (first["verdict"], second["verdict"]) == ("retry", "accepted")
     assert second["retry_reason"] == first["reason"] != ""
+    assert "client_timeout_ms=8" in "".join(capsys.readouterr())
     assert first["question_id"] == second["question_id"]
     assert first["settings_id"] != second["settings_id"]
 
