@@ -133,7 +133,7 @@ def _page(results: ResultIndex, folder: str, run_id: str) -> Iterator[Any]:
         yield error_alert("The time series cannot be read", str(error))
     yield from _bottleneck_or_failure(one_run, tables_over_time)
     if run["retry_reason"]:
-        text = f"Attempt {run['attempt']}. Why it was repeated: {run['retry_reason']}."
+        text = f"Attempt {run['attempt']}. An earlier one was not enough: “{run['retry_reason']}”."
         yield dmc.Text(text, size="sm", c="dimmed")
     warnings = sweep.all_warnings
     yield from _tiles_and_warnings(as_run(run), warnings[warnings["run_id"] == run_id])
