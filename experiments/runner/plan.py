@@ -8,11 +8,13 @@ interrupted command resumes.
 from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
-from experiments.runner.judge import Retry
 from experiments.schema.rows import Run
 from experiments.suite import RunSpec, Suite
+
+if TYPE_CHECKING:  # It imports pandas, which is too slow for `paxoscope list`.
+    from experiments.runner.judge import Retry
 
 
 class Forecast(NamedTuple):

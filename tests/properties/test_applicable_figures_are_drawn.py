@@ -14,9 +14,10 @@ from dashboards.figures.drawing.grid import PLACEHOLDER
 from dashboards.figures.selection import figures
 from experiments.analysis.sweep import Sweep
 from experiments.errors import InputError
+from experiments.metrics.run_result import RunResult
 from experiments.runner.simulated.simulated_backend import simulate
 from experiments.runner.suite_plan import SuitePlan
-from experiments.runner.sweep import RunResult, drive
+from experiments.runner.sweep import drive
 from experiments.storage import store
 from experiments.storage.store import ResultsWriter
 from experiments.suite import Suite, parse

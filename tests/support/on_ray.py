@@ -14,6 +14,7 @@ from actors.cluster.cluster import Cluster
 from actors.protocols.types import NodeId
 from experiments.runner.events import Ended
 from experiments.runner.on_ray.ray_backend import RayBackend
+from experiments.runner.unstored_run import last_attempt
 from experiments.suite import RunSpec
 from experiments.suite.run_config import RunConfig
 from tests.support.safety import assert_safe
@@ -32,7 +33,7 @@ def idle_actors(backend: RayBackend) -> list[Any]:
 
 def run_until_valid(backend: RayBackend, config: RunConfig) -> Ended:
     """Run modelled hosts as a sweep does, with more dilation if busy cores delay their actors."""
-    *_, ended = backend.run_all([RunSpec("", config, 0, has_final_windows=True)])
+    ended = last_attempt(backend.run_all, RunSpec("", config, 0, has_final_windows=True))
     assert_safe(ended.result.safety)
     assert ended.result.outcome == "ok"
     return ended

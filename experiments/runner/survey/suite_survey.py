@@ -14,11 +14,11 @@ from msgspec.structs import replace
 from actors.cluster.errors import ClusterError
 from actors.cluster.inventory import Node
 from actors.cluster.links import Link
-from experiments.runner.events import Ended, RunEvent
-from experiments.runner.judge import Attempt, Budget, Retry, judge
+from experiments.runner.events import RunEvent
 from experiments.runner.planning import fairness
 from experiments.runner.run_rows import with_bottleneck
 from experiments.runner.survey.cpu_quota import with_quota
+from experiments.runner.unstored_run import last_attempt
 from experiments.suite import RunSpec, Suite, run_of
 from experiments.suite.run_config import RunConfig
 
@@ -77,13 +77,6 @@ def _retried[Item](ask: Callable[[], list[Item]]) -> tuple[list[Item], str]:
 
 
 def _throughput_rps(backend: SurveyingBackend, pilot: RunSpec) -> float:
-    """Execute a run without storing it, with the retries of any run. Return nan if it fails."""
-    budget = Budget()
-    while True:
-        (ended,) = (event for event in backend.run_all([pilot]) if isinstance(event, Ended))
-        row = with_bottleneck(pilot.config, ended.result)
-        attempt = Attempt(pilot, row | {"badness": 0.0}, ended.incident)
-        verdict = judge(attempt, budget)
-        if not (isinstance(verdict, Retry) and verdict.granted_by):
-            return row["throughput_rps"]
-        budget.spend(attempt, verdict)
+    """Execute a run without storing it. Return nan if it fails."""
+    ended = last_attempt(backend.run_all, pilot)
+    return with_bottleneck(ended.run.config, ended.result)["throughput_rps"]

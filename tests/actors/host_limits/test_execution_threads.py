@@ -125,7 +125,7 @@ def test_a_pause_stops_the_thread_after_the_batch_in_progress(protocol):
 def test_ray_actors_execute_in_one_thread_too(live, protocol):
     slow = {"cpu_us_per_executed_request": 10_000, "clients": 18, "batch_bytes_max": 100}
     settings = HOSTS | LOAD | slow | {"warmup_s": 1, "duration_s": 3}
-    spec, result = run_until_valid(live, point(**settings, backend="ray", protocol=protocol))
+    spec, result, _ = run_until_valid(live, point(**settings, backend="ray", protocol=protocol))
     run = with_bottleneck(spec.config, result)
     assert run["throughput_rps"] == pytest.approx(100, rel=0.1)
     assert run["limited_by"] == Cause.EXECUTION

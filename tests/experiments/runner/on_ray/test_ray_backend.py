@@ -118,7 +118,7 @@ def test_a_stale_read_makes_a_run_invalid(live: RayBackend) -> None:
 def test_replies_take_as_long_as_the_round_trips_between_regions(live: RayBackend) -> None:
     """The leader is in Paris, and Ohio is the nearest other region."""
     regions = "paris tokyo 60, paris ohio 20, tokyo ohio 50"
-    run, measured = run_until_valid(live, RunConfig(regions=regions, client_actors=3, **SHORT))
+    run, measured, _ = run_until_valid(live, RunConfig(regions=regions, client_actors=3, **SHORT))
     _assert_tables_are_as_documented(run.config, measured)
     fastest = measured.tables["latency"].groupby("client_actor")["bucket"].min().to_numpy()
     round_trips_s = np.array([20, 80, 40]) / 1000  # To the leader, and from it to Ohio.

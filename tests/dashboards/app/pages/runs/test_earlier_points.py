@@ -27,7 +27,7 @@ def suites_for(root: Path, earlier: pd.DataFrame, selected: str) -> list[Suite]:
     last = sweep_of(clients=[10, 100], window=[2])
     earlier = earlier.assign(run_id="earlier-" + earlier["run_id"])
     write_results(root / "mine", pd.concat([earlier, last], ignore_index=True), LAST)
-    change_record(root / "mine", asked=frozenset(last["run_id"]), replaced={})
+    change_record(root / "mine", asked=frozenset(last["run_id"]), for_importer={})
     results, state = ResultIndex(root), RunsState(folders=("mine",))
     ids = results.points(state.folders).query(selected).index
     lines = map(shlex.split, commands(Selection.of(results, state, ids)).splitlines())
