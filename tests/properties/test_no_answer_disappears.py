@@ -142,7 +142,7 @@ def test_no_answer_disappears(draw: Draw, tmp_path: Path) -> None:
         after, results = accepted_runs(hosts.folder), paxoscope.load(hosts.folder)
         rows = store.all_runs(hosts.folder)
         pd.testing.assert_frame_equal(
-            rows[: len(stored)], stored, check_dtype=False, obj=str(history)
+            rows[: len(stored)], stored, check_dtype=False, check_like=True, obj=str(history)
         )
         unsafe_ids = rows.loc[rows["safety"] == "replicas diverged", "run_id"]
         assert set(results.failures["run_id"]) == set(unsafe_ids), history

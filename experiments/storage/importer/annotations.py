@@ -10,7 +10,7 @@ from experiments.schema.run_annotations import (
     IMPLIED_OPTIONS,
     STOPPING_RULE,
 )
-from experiments.schema.validity import OK
+from experiments.schema.validity import OK, is_valid
 from experiments.storage.importer.revisions import revision_of
 
 _CRITERION = "until omitting any third of the measurement changed the throughput and the"
@@ -62,7 +62,7 @@ def _implied_options(runs: pd.DataFrame) -> list[str]:
 
 def _ignored_settings(runs: pd.DataFrame) -> list[str]:
     """Name `client_groups` where it did not exist yet. It came with the measure `unanswered`."""
-    predates_groups = (runs["outcome"] == OK) & runs["unanswered"].isna()
+    predates_groups = is_valid(runs) & runs["unanswered"].isna()
     return ["client_groups" if predates else "" for predates in predates_groups]
 
 
